@@ -1,13 +1,12 @@
-//! A raw HTTP/1 client for slow and malformed requests.
+//! A raw HTTP/1 connection for tests whose server runs on the same thread, so that they can't block.
 
 use std::time::Duration;
 
+pub(crate) use doudou_test_support::program::WAIT_TIMEOUT;
+pub(crate) use doudou_test_support::wire::Answer;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-
-/// Generous deadline for conditions that must become true.
-pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A timeout that a prompt client does not reach, even on a busy machine.
 pub(crate) const LONG_TIMEOUT: Duration = Duration::from_secs(5);
@@ -15,26 +14,6 @@ pub(crate) const LONG_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct Wire {
     pub(crate) stream: TcpStream,
     buffer: Vec<u8>,
-}
-
-#[derive(Debug)]
-pub(crate) struct Answer {
-    pub(crate) status: u16,
-    head: String,
-    pub(crate) body: Vec<u8>,
-}
-
-impl Answer {
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
-        self.head.lines().skip(1).find_map(|line| {
-            let (key, value) = line.split_once(':')?;
-            key.eq_ignore_ascii_case(name).then(|| value.trim())
-        })
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        str::from_utf8(&self.body).unwrap()
-    }
 }
 
 impl From<TcpStream> for Wire {
@@ -77,20 +56,15 @@ impl Wire {
 
     /// Reads a response. Returns `None` if the connection closed instead.
     pub(crate) async fn answer(&mut self) -> Option<Answer> {
-        let end = loop {
-            if let Some(at) = self.buffer.windows(4).position(|bytes| bytes == b"\r\n\r\n") {
-                break at + 4;
+        let mut answer = loop {
+            if let Some(answer) = Answer::take_head(&mut self.buffer) {
+                break answer;
             }
             self.read().await?;
         };
-        let head = String::from_utf8(self.buffer.drain(..end).collect()).unwrap();
-        let status = head[9..12].parse().unwrap();
-        let mut answer = Answer { status, head, body: Vec::new() };
-        let length = answer.header("content-length").map_or(0, |length| length.parse().unwrap());
-        while self.buffer.len() < length {
+        while !answer.take_body(&mut self.buffer) {
             self.read().await?;
         }
-        answer.body = self.buffer.drain(..length).collect();
         Some(answer)
     }
 

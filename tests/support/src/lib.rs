@@ -30,6 +30,7 @@ mod skip;
 #[cfg(all(unix, feature = "orm"))]
 pub mod sql_proxy;
 pub mod table;
+pub mod wire;
 
 use std::path::{Path, PathBuf};
 

@@ -8,11 +8,11 @@ use doudou_http_tests::cases::kitchen_sink::api::ShopServer;
 use doudou_http_tests::shop::{Door, Memory};
 use doudou_rt::config::Mode;
 use doudou_rt::{Config, Server};
+use doudou_test_support::wire::Wire;
 use serde_json::{Value, json};
 
 use crate::browser::open::{open, screenshot};
 use crate::example::process::{Example, WAIT_TIMEOUT};
-use crate::example::wire::Wire;
 
 fn node(name: &str, seed: &str) -> Example {
     node_on("", name, seed)

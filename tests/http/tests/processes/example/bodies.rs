@@ -1,7 +1,8 @@
 //! Invalid request bodies.
 
+use doudou_test_support::wire::Wire;
+
 use crate::example::process::Example;
-use crate::example::wire::Wire;
 
 #[test]
 fn a_wrong_type_in_a_body_is_a_400_with_its_pointer() {

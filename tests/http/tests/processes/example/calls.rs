@@ -1,13 +1,13 @@
 //! Successful calls from the generated client and from other clients.
 
 use doudou_rt::client::{Client, ClientError, reqwest};
+use doudou_test_support::wire::{Wire, request};
 use example_svc::svc::{
     Dept, Direction, Filter, NewUser, Order, Page, PageQuery, SortBy, UserError,
 };
 use example_svc::usersvc::UsersvcClient;
 
 use crate::example::process::Example;
-use crate::example::wire::{Wire, request};
 
 const ADA: &str = r#"{"id":1,"name":"Ada","email":"ada@example.com","dept":"engineering","createdAt":"2026-01-05T09:00:00Z"}"#;
 
@@ -104,17 +104,17 @@ fn every_operation_answers_plain_bytes_on_one_connection() {
     let mut wire = Wire::connect(&example.address);
 
     let answer = wire.get("/user?id=1");
-    assert_eq!((answer.status, &*answer.text), (200, ADA));
+    assert_eq!((answer.status, answer.text()), (200, ADA));
     assert_eq!(answer.header("content-type"), Some("application/json"));
     assert_eq!(answer.header("connection"), None);
     assert!(answer.header("date").is_some());
 
     let users = wire.get("/users?name=a&dept=engineering&limit=1");
-    assert_eq!((users.status, users.text), (200, format!("[{ADA}]")));
+    assert_eq!((users.status, users.text()), (200, &*format!("[{ADA}]")));
     let page = wire.json("POST /page/users", r#"{"page":{"size":1}}"#);
     let expected =
         format!(r#"{{"items":[{ADA}],"pageNo":1,"pageSize":1,"total":5,"hasNext":true}}"#);
-    assert_eq!((page.status, page.text), (200, expected));
+    assert_eq!((page.status, page.text()), (200, &*expected));
 
     let added = wire.json("POST /user", r#"{"name":"Hedy","email":null,"dept":"sales"}"#);
     let user = added.json();
@@ -133,7 +133,7 @@ fn every_operation_answers_plain_bytes_on_one_connection() {
     }
 
     let deleted = wire.ask("DELETE /user?id=6", "", "");
-    assert_eq!((deleted.status, &*deleted.text), (204, ""));
+    assert_eq!((deleted.status, deleted.text()), (204, ""));
     // RFC 9110 §8.6: a 204 response has no `Content-Length`.
     assert_eq!((deleted.header("content-length"), deleted.header("content-type")), (None, None));
 }
@@ -153,7 +153,7 @@ fn head_has_the_headers_of_get_and_no_body() {
         }
     }
     // The connection is still usable, so no body followed the headers.
-    assert_eq!(wire.get("/user?id=1").text, ADA);
+    assert_eq!(wire.get("/user?id=1").text(), ADA);
 }
 
 #[test]
@@ -198,6 +198,6 @@ fn http1_0_is_answered_and_closed() {
     let example = Example::start();
     let mut wire = Wire::connect(&example.address);
     wire.send("GET /user?id=1 HTTP/1.0\r\n\r\n");
-    assert_eq!(wire.answer().unwrap().text, ADA);
+    assert_eq!(wire.answer().unwrap().text(), ADA);
     assert!(wire.ends());
 }

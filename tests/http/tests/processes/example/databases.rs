@@ -6,10 +6,10 @@ use std::process::Command;
 use doudou_test_support::ddl_program::executable;
 use doudou_test_support::mysql_server::{self, mariadb};
 use doudou_test_support::program;
+use doudou_test_support::wire::Wire;
 use doudou_test_support::{needs, postgres_server};
 
 use crate::example::process::{Example, home};
-use crate::example::wire::Wire;
 
 #[tokio::test]
 async fn database_url_selects_the_database_and_the_responses_are_equal() {
@@ -25,7 +25,7 @@ async fn database_url_selects_the_database_and_the_responses_are_equal() {
         ];
         assert_eq!(responses.each_ref().map(|response| response.status), [200, 409, 200, 200, 404]);
         let metric = r#"db_statement_seconds_count{operation="get",table="users"} 1"#;
-        assert!(wire.get("/go-doudou/prometheus").text.contains(metric));
+        assert!(wire.get("/go-doudou/prometheus").text().contains(metric));
         responses.map(|response| response.json())
     };
     let sqlite = responses_on("sqlite::memory:");

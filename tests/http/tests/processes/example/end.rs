@@ -5,9 +5,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use doudou_test_support::program::uninterrupted;
+use doudou_test_support::wire::{Wire, request};
 
 use crate::example::process::{Example, WAIT_TIMEOUT, home};
-use crate::example::wire::{Wire, request};
 
 /// A request whose body never completes. It stays in flight for `GDD_READ_TIMEOUT`.
 const ENDLESS: &str = "POST /user HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use doudou_test_support::wire::{Wire, request};
 use example_svc::usersvc::OPENAPI;
 use serde_json::{Value, json};
 
 use crate::example::process::Example;
-use crate::example::wire::Wire;
 
 #[test]
 fn the_document_is_the_generated_one() {
@@ -25,9 +25,10 @@ fn the_documentation_page_is_html_and_links_its_assets() {
     let mut wire = Wire::connect(&example.address);
     let page = wire.get("/go-doudou/doc");
     assert_eq!((page.status, page.header("content-type")), (200, Some("text/html; charset=utf-8")));
-    assert!(page.text.starts_with("<!doctype html>"), "{}", page.text);
-    let loaded: Vec<&str> = page.text.split('"').filter(|text| text.starts_with("doc/")).collect();
-    assert_eq!(loaded.len(), 3, "{}", page.text);
+    assert!(page.text().starts_with("<!doctype html>"), "{}", page.text());
+    let loaded: Vec<&str> =
+        page.text().split('"').filter(|text| text.starts_with("doc/")).collect();
+    assert_eq!(loaded.len(), 3, "{}", page.text());
 }
 
 #[test]
@@ -36,8 +37,8 @@ fn the_document_is_there_as_yaml_too() {
     let answer = Wire::connect(&example.address).get("/go-doudou/openapi.yaml");
     assert_eq!((answer.status, answer.header("content-type")), (200, Some("application/yaml")));
     let start = "openapi: '3.0.3'\ninfo:\n  title: Usersvc\n";
-    assert!(answer.text.starts_with(start), "{}", answer.text);
-    assert!(answer.text.contains("\n  /users/{id}/dept:\n    put:\n"), "{}", answer.text);
+    assert!(answer.text().starts_with(start), "{}", answer.text());
+    assert!(answer.text().contains("\n  /users/{id}/dept:\n    put:\n"), "{}", answer.text());
 }
 
 /// Kubernetes probes come from another address and carry no password.
@@ -58,7 +59,7 @@ fn probes_need_no_password_and_settings_say_where_they_come_from() {
     let credentials = "Authorization: Basic YWRtaW46aHVudGVyMg==";
     wire.send(format!("GET /go-doudou/config.json HTTP/1.1\r\nHost: x\r\n{credentials}\r\n\r\n"));
     let answer = wire.answer().unwrap();
-    assert!(!answer.text.contains("hunter2"), "{}", answer.text);
+    assert!(!answer.text().contains("hunter2"), "{}", answer.text());
     let settings = answer.json();
     let of = |name: &str| {
         let settings = settings["variables"].as_array().unwrap();
@@ -96,7 +97,7 @@ fn metrics_are_labelled_with_templates_and_unknown_paths_share_one_label() {
         "GET /go-doudou/doc/start.js",
         "GET /go-doudou/doc/nothing",
     ] {
-        wire.send(crate::example::wire::request(line, "", b""));
+        wire.send(request(line, "", b""));
         if line.starts_with("HEAD") {
             wire.head()
         } else {
@@ -118,10 +119,10 @@ fn metrics_are_labelled_with_templates_and_unknown_paths_share_one_label() {
         r#"response_status{status="404"} 5"#,
         r#"response_status{status="405"} 1"#,
     ] {
-        assert!(answer.text.lines().any(|found| found == line), "{line}\n{}", answer.text);
+        assert!(answer.text().lines().any(|found| found == line), "{line}\n{}", answer.text());
     }
     let paths: BTreeSet<&str> = answer
-        .text
+        .text()
         .lines()
         .filter_map(|line| line.split_once("path=\"")?.1.split_once('"'))
         .map(|(path, _)| path)

@@ -13,4 +13,3 @@ mod readme;
 mod refusals;
 mod settings;
 mod start;
-pub(crate) mod wire;

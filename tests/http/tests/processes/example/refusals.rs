@@ -1,9 +1,9 @@
 //! Requests with an invalid path, method or parameter.
 
+use doudou_test_support::wire::{Wire, request};
 use serde_json::json;
 
 use crate::example::process::Example;
-use crate::example::wire::Wire;
 
 #[test]
 fn wrong_and_missing_parameters_are_400s_that_name_them() {
@@ -124,7 +124,7 @@ fn wrong_methods_are_405s_that_name_the_right_ones() {
         ("DELETE /go-doudou/openapi.json", "GET, HEAD"),
     ] {
         if line.starts_with("HEAD") {
-            wire.send(crate::example::wire::request(line, "", b""));
+            wire.send(request(line, "", b""));
             let head = wire.head().unwrap();
             assert_eq!((head.status, head.header("allow")), (405, Some(allow)), "{line}");
             continue;

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use doudou_test_support::wire::Wire;
+
 use crate::example::process::{Example, home};
-use crate::example::wire::Wire;
 
 /// Starts the example without waiting. `variables` has the form `A=1 B=2`.
 fn spawn(files: &[(&str, &str)], variables: &str) -> Example {

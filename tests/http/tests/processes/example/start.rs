@@ -2,10 +2,10 @@
 
 use std::net::TcpListener;
 
+use doudou_test_support::wire::Wire;
 use example_svc::usersvc::ROUTES;
 
 use crate::example::process::{Example, home};
-use crate::example::wire::Wire;
 
 /// Expects startup to fail and returns the error output.
 fn refusal(variables: &[(&str, &str)]) -> String {

@@ -3,10 +3,11 @@
 use std::io::Write;
 use std::thread;
 
+use doudou_test_support::wire::Wire;
 use flate2::{Compress, Compression, FlushCompress};
 
 use crate::faults::process::{MIB, Target};
-use crate::faults::wire::{Wire, request};
+use crate::faults::requests::{Ping, request};
 
 const GIB: usize = 1 << 30;
 
@@ -14,7 +15,7 @@ const GIB: usize = 1 << 30;
 /// concurrently.
 fn send_a_gib(target: &Target, head: &str, piece: &[u8]) {
     let mut wire = Wire::connect(&target.address);
-    wire.send(head).unwrap();
+    wire.send(head);
     let mut writing = wire.stream.try_clone().unwrap();
     thread::scope(|scope| {
         scope.spawn(move || {
@@ -46,7 +47,7 @@ fn a_gib_where_a_mib_is_allowed_is_a_413_and_takes_no_memory() {
     // Send a valid body first, so that its memory is part of the baseline.
     let mut wire = Wire::connect(&target.address);
     let allowed = request("POST /import", "application/octet-stream", &zeros);
-    assert_eq!(wire.ask(allowed).unwrap().text, zeros.len().to_string());
+    assert_eq!(wire.try_ask(allowed).unwrap().text(), zeros.len().to_string());
 
     let before = target.forget_peak();
     send_a_gib(&target, &head("POST /import", &format!("Content-Length: {GIB}")), &zeros);
@@ -92,7 +93,7 @@ fn a_gzip_bomb_is_not_unpacked() {
         ("POST /goods/7/pictures", "multipart/form-data; boundary=b"),
     ] {
         let mut wire = Wire::connect(&target.address);
-        let answer = wire.ask(encoded(line, content_type)).unwrap();
+        let answer = wire.try_ask(encoded(line, content_type)).unwrap();
         answer.assert_problem(415);
         assert_eq!(answer.header("accept-encoding"), Some("identity"), "{answer:?}");
     }
@@ -104,14 +105,15 @@ fn a_gzip_bomb_is_not_unpacked() {
 fn a_body_that_says_that_it_is_not_encoded_is_read() {
     let target = Target::start(&[]);
     let content_type = "application/octet-stream\r\nContent-Encoding: identity";
-    let answer = Wire::connect(&target.address).ask(request("POST /import", content_type, b"abc"));
-    assert_eq!(answer.unwrap().text, "3");
+    let answer =
+        Wire::connect(&target.address).try_ask(request("POST /import", content_type, b"abc"));
+    assert_eq!(answer.unwrap().text(), "3");
 }
 
 #[test]
 fn a_missing_temporary_directory_is_named_in_the_log() {
     let mut target = Target::start(&[("TMPDIR", "missing")]);
-    let answer = Wire::connect(&target.address).ask(upload(b"a", 300 << 10));
+    let answer = Wire::connect(&target.address).try_ask(upload(b"a", 300 << 10));
     answer.unwrap().assert_problem(500);
     target.wait_for_log("256 KiB needs a temporary file, which couldn't be written in `missing`");
     target.wait_for_log("set TMPDIR");
@@ -120,9 +122,9 @@ fn a_missing_temporary_directory_is_named_in_the_log() {
 #[test]
 fn a_file_name_in_latin1_is_a_400() {
     let target = Target::start(&[]);
-    let answer = Wire::connect(&target.address).ask(upload(b"M\xfcller", 1)).unwrap();
+    let answer = Wire::connect(&target.address).try_ask(upload(b"M\xfcller", 1)).unwrap();
     answer.assert_problem(400);
-    assert!(answer.text.contains("isn't UTF-8"), "{answer:?}");
+    assert!(answer.text().contains("isn't UTF-8"), "{answer:?}");
 }
 
 fn upload(file_name: &[u8], size: usize) -> Vec<u8> {

@@ -1,7 +1,8 @@
 //! The settings `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`.
 
+use doudou_test_support::wire::{Answer, Wire};
+
 use crate::faults::process::Target;
-use crate::faults::wire::{Answer, Wire};
 
 const APP: &str = "https://app.example.org";
 const PREFLIGHT: &str =
@@ -10,7 +11,7 @@ const PREFLIGHT: &str =
 fn ask(target: &Target, line: &str, origin: &str, headers: &str) -> Answer {
     let request =
         format!("{line} HTTP/1.1\r\nhost: localhost\r\norigin: {origin}\r\n{headers}\r\n");
-    Wire::connect(&target.address).ask(request).unwrap()
+    Wire::connect(&target.address).try_ask(request).unwrap()
 }
 
 #[test]
@@ -62,7 +63,9 @@ fn the_server_answers_preflights_but_not_other_options_requests() {
     }
     let refused = ask(&target, "OPTIONS /ping", "https://app.example.org.test", PREFLIGHT);
     refused.assert_problem(403);
-    assert!(refused.text.contains("GDD_CORS_ORIGINS") && !refused.head.contains("access-control"));
+    assert!(
+        refused.text().contains("GDD_CORS_ORIGINS") && !refused.head.contains("access-control")
+    );
     assert!(ask(&target, "OPTIONS /ping", APP, "").header("allow").is_some());
 }
 

@@ -6,9 +6,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame, get};
 use crate::faults::process::{Target, WAIT_TIMEOUT};
-use crate::faults::wire::{PING, Wire, request};
+use crate::faults::requests::{PING, request};
 
 /// State shared by the test's clients.
 #[derive(Default)]
@@ -48,7 +50,7 @@ fn ask(address: &str, number: usize, known: &Known) {
                 1 => (request("POST /import", "text/plain", &[0; 100_000]), &known.others),
                 _ => (PING.into(), &known.pings),
             };
-            let Some(answer) = wire.ask(bytes) else {
+            let Some(answer) = wire.try_ask(bytes) else {
                 assert!(turn == 0 && !promised, "request {turn} of client {number} is lost");
                 continue 'connections;
             };

@@ -3,8 +3,10 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::process::Target;
-use crate::faults::wire::{PING, Wire};
+use crate::faults::requests::{PING, Ping};
 
 #[test]
 fn the_server_logs_and_survives_file_descriptor_exhaustion() {
@@ -14,7 +16,7 @@ fn the_server_logs_and_survives_file_descriptor_exhaustion() {
     assert!(first.ping());
     let mut wires: Vec<Wire> = (0..100).map(|_| Wire::connect(&target.address)).collect();
     for wire in &mut wires {
-        wire.send(PING).unwrap();
+        wire.send(PING);
     }
     target.wait_for_log("couldn't accept a connection: Too many open files");
     // Existing connections keep working.
@@ -28,7 +30,7 @@ fn the_server_logs_and_survives_file_descriptor_exhaustion() {
 
     // Each closed connection frees a descriptor for the next one.
     for mut wire in wires {
-        assert_eq!(wire.answer().unwrap().text, "pong");
+        assert_eq!(wire.answer().unwrap().text(), "pong");
     }
     assert!(first.ping());
     assert!(Wire::connect(&target.address).ping());

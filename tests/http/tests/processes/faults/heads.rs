@@ -3,8 +3,10 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::process::{MIB, MODES, Target, VERSIONS, WAIT_TIMEOUT, curl_output};
-use crate::faults::wire::{PING, Wire};
+use crate::faults::requests::{PING, Ping};
 
 /// Repeats `piece` up to 100 MiB or until the response arrives, and returns the status.
 ///
@@ -12,17 +14,17 @@ use crate::faults::wire::{PING, Wire};
 /// which makes some systems discard the response.
 fn status(target: &Target, start: &str, piece: &[u8]) -> u16 {
     let mut wire = Wire::connect(&target.address);
-    wire.send(start).unwrap();
+    wire.send(start);
     wire.stream.set_read_timeout(Some(Duration::from_millis(1))).unwrap();
     let mut sent = 0;
     while sent < 100 << 20 && wire.stream.peek(&mut [0]).is_err() {
-        wire.send(piece).unwrap();
+        wire.send(piece);
         sent += piece.len();
     }
     wire.stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let answer = wire.answer().unwrap();
     for _ in 0..3 {
-        wire.send(piece).expect("it is taken");
+        wire.try_send(piece).expect("it is taken");
         sleep(Duration::from_millis(20));
     }
     wire.finish();
@@ -54,10 +56,10 @@ fn exceeding_the_header_count_limit_is_a_431() {
     for (limit, most) in [("64KiB", 100), ("128KiB", 2048), ("1MiB", 10_000)] {
         let target = Target::start(&[("GDD_HEADER_LIMIT", limit)]);
         let mut wire = Wire::connect(&target.address);
-        assert_eq!(wire.ask(with(most)).unwrap().status, 200);
-        let answer = wire.ask(with(most + 1)).unwrap();
+        assert_eq!(wire.try_ask(with(most)).unwrap().status, 200);
+        let answer = wire.try_ask(with(most + 1)).unwrap();
         answer.assert_problem(431);
-        assert!(answer.text.contains(&format!("more than {most} headers")), "{answer:?}");
+        assert!(answer.text().contains(&format!("more than {most} headers")), "{answer:?}");
         assert!(wire.ends());
     }
 }
@@ -82,7 +84,7 @@ fn a_refused_head_is_explained_logged_and_counted() {
             }
         }
         for head in ["GET /ping HTTP/1.1\r\nbad name: x\r\n\r\n", "GET /ping HTTP/1.1\r\n\r\n"] {
-            Wire::connect(&target.address).ask(head).unwrap().assert_problem(400);
+            Wire::connect(&target.address).try_ask(head).unwrap().assert_problem(400);
         }
         target.wait_for_log("method=- path=\"*\" status=400");
         // A line may follow its response.
@@ -106,7 +108,7 @@ fn garbage_after_pipelined_requests_is_a_400_after_their_responses() {
     let target = Target::start(&[]);
     for garbage in ["\0\x01\x02\x03\r\n\r\n", "nonsense\r\n\r\n", "\u{16}\u{3}\u{1}\r\n\r\n"] {
         let mut wire = Wire::connect(&target.address);
-        wire.send(format!("{PING}{PING}{garbage}{PING}")).unwrap();
+        wire.send(format!("{PING}{PING}{garbage}{PING}"));
         for status in [200, 200, 400] {
             assert_eq!(wire.answer().unwrap().status, status, "{garbage:?}");
         }

@@ -5,11 +5,13 @@ use std::net::TcpStream;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::frames::{
     CONTINUATION, DATA, Frames, GOAWAY, PING, SETTINGS, beginning, frame, get, post, reset,
 };
 use crate::faults::process::{MIB, Target, WAIT_TIMEOUT};
-use crate::faults::wire::Wire;
+use crate::faults::requests::Ping;
 
 /// Repeats `piece` until `bytes` bytes are sent or a write blocks for two seconds.
 fn flood(stream: &mut TcpStream, piece: &[u8], bytes: usize) {
@@ -27,8 +29,8 @@ fn drain(mut stream: TcpStream) {
 
 /// Returns the number of requests in flight.
 fn active(wire: &mut Wire) -> u64 {
-    let answer = wire.ask("GET /active HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-    answer.text.trim_end_matches(" active").parse().unwrap()
+    let answer = wire.try_ask("GET /active HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+    answer.text().trim_end_matches(" active").parse().unwrap()
 }
 
 #[test]

@@ -3,8 +3,10 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::process::{Target, limited, most_files, say};
-use crate::faults::wire::Wire;
+use crate::faults::requests::Ping;
 
 const CONNECTIONS: u64 = 10_000;
 

@@ -3,16 +3,18 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::frames::{Frames, get};
 use crate::faults::process::{Target, WAIT_TIMEOUT};
-use crate::faults::wire::{PING, Wire, request};
+use crate::faults::requests::{PING, request};
 
 /// The number of requests of a route.
 fn count(wire: &mut Wire, path: &str) -> u64 {
-    let answer = wire.ask("GET /go-doudou/prometheus HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+    let answer = wire.try_ask("GET /go-doudou/prometheus HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     assert_eq!(answer.status, 200, "{answer:?}");
     let label = format!("path=\"{path}\"");
-    let lines = answer.text.lines().filter(|line| line.starts_with("http_requests_total{"));
+    let lines = answer.text().lines().filter(|line| line.starts_with("http_requests_total{"));
     let counts = lines
         .filter(|line| line.contains(&label))
         .map(|line| line.rsplit_once(' ').unwrap().1.parse::<u64>().unwrap());
@@ -32,7 +34,7 @@ fn the_metrics_count_every_request_once_whatever_becomes_of_it() {
             scope.spawn(|| {
                 let mut wire = Wire::connect(&target.address);
                 let mut ask = |request: &[u8], status: u16| {
-                    let answer = wire.ask(request).unwrap();
+                    let answer = wire.try_ask(request).unwrap();
                     assert_eq!(answer.status, status);
                     if answer.header("connection") == Some("close") || status == 413 {
                         wire = Wire::connect(&target.address);
@@ -50,8 +52,8 @@ fn the_metrics_count_every_request_once_whatever_becomes_of_it() {
                     ask(&large, 413);
                     // One request has a truncated body. The other's client disconnects before the
                     // response.
-                    Wire::connect(&target.address).send(cut).unwrap();
-                    Wire::connect(&target.address).send(PING).unwrap();
+                    Wire::connect(&target.address).send(cut);
+                    Wire::connect(&target.address).send(PING);
                 }
                 let mut frames = Frames::connect(&target.address);
                 for stream in 0..ROUNDS {

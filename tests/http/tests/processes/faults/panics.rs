@@ -2,8 +2,10 @@
 
 use std::thread;
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::process::{MIB, Target, curl};
-use crate::faults::wire::Wire;
+use crate::faults::requests::Ping;
 
 const PANIC: &str = "GET /panic HTTP/1.1\r\nHost: x\r\n\r\n";
 
@@ -17,9 +19,9 @@ fn ten_thousand_panics_are_as_many_500s_on_connections_that_live() {
                 scope.spawn(|| {
                     let mut wire = Wire::connect(&target.address);
                     for _ in 0..each {
-                        let answer = wire.ask(PANIC).expect("the connection lives");
+                        let answer = wire.try_ask(PANIC).expect("the connection lives");
                         answer.assert_problem(500);
-                        assert!(!answer.text.contains("gave up"), "{answer:?}");
+                        assert!(!answer.text().contains("gave up"), "{answer:?}");
                     }
                     assert!(wire.ping());
                 });
@@ -40,7 +42,7 @@ fn a_panic_within_a_body_cuts_its_connection_and_no_other() {
     let mut other = Wire::connect(&target.address);
     for _ in 0..100 {
         let mut wire = Wire::connect(&target.address);
-        wire.send("GET /panic-late HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+        wire.send("GET /panic-late HTTP/1.1\r\nHost: x\r\n\r\n");
         // The response body is never completed.
         let mut bytes = 0;
         loop {

@@ -6,12 +6,13 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, Utc};
 use doudou_rt::codec::{self, Place, Rejection};
+use doudou_test_support::wire::Wire;
 use futures_util::FutureExt;
 use http_body_util::BodyExt;
 use serde::de::DeserializeOwned;
 
 use crate::faults::process::Target;
-use crate::faults::wire::{Wire, request};
+use crate::faults::requests::request;
 
 fn detail<T: Debug>(result: Result<T, Rejection>) -> String {
     let body = result.unwrap_err().into_response().into_body().collect().now_or_never();
@@ -23,8 +24,9 @@ fn detail<T: Debug>(result: Result<T, Rejection>) -> String {
 fn latin1_is_a_400_unless_the_parameter_is_unknown() {
     let target = Target::start(&[]);
     let mut wire = Wire::connect(&target.address);
-    let mut ask =
-        |line, body| wire.ask(request(line, "application/x-www-form-urlencoded", body)).unwrap();
+    let mut ask = |line, body| {
+        wire.try_ask(request(line, "application/x-www-form-urlencoded", body)).unwrap()
+    };
     for (line, body, subject) in [
         ("PATCH /goods/7?name=M%FCller", &b""[..], "query parameter `name`"),
         ("PATCH /goods/7", b"name=Herr+M%FCller", "form field `name`"),
@@ -33,7 +35,7 @@ fn latin1_is_a_400_unless_the_parameter_is_unknown() {
     ] {
         let answer = ask(line, body);
         answer.assert_problem(400);
-        assert!(answer.text.contains(&format!("{subject}: the value isn't UTF-8")), "{answer:?}");
+        assert!(answer.text().contains(&format!("{subject}: the value isn't UTF-8")), "{answer:?}");
     }
     for line in ["GET /goods?utm=%FC&%FC=1", "GET /goods/by-ids?ids=1&utm=%FC&%FC=1"] {
         assert_eq!(ask(line, b"").status, 200, "{line}");

@@ -1,8 +1,9 @@
 //! Request smuggling through ambiguous framing (RFC 9112, sections 2, 5, 6, 7 and 11.2). The server
 //! must never respond to a request hidden inside another.
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::process::Target;
-use crate::faults::wire::Wire;
 
 /// The smuggled request.
 const HIDDEN: &str = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -14,15 +15,15 @@ const GET: &str = "GET /ping HTTP/1.1\r\nHost: x\r\n";
 /// first.
 fn answers(target: &Target, bytes: &[u8]) -> (Vec<u16>, bool) {
     let mut wire = Wire::connect(&target.address);
-    wire.send(bytes).unwrap();
+    wire.send(bytes);
     // Probe whether the connection is still open. If it is closed, the write may fail.
-    let _ = wire.send("GET /active HTTP/1.1\r\nHost: x\r\n\r\n");
+    let _ = wire.try_send("GET /active HTTP/1.1\r\nHost: x\r\n\r\n");
     wire.finish();
     let mut statuses = Vec::new();
     let mut lives = false;
     while let Some(answer) = wire.answer() {
-        assert_ne!(answer.text, "smuggled", "{:?}", String::from_utf8_lossy(bytes));
-        lives = answer.text.ends_with(" active");
+        assert_ne!(answer.text(), "smuggled", "{:?}", String::from_utf8_lossy(bytes));
+        lives = answer.text().ends_with(" active");
         if !lives {
             statuses.push(answer.status);
         }

@@ -3,9 +3,11 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use doudou_test_support::wire::Wire;
+
 use crate::faults::frames::{Frames, get, reset};
 use crate::faults::process::{MIB, Target, say};
-use crate::faults::wire::{PING, Wire, request};
+use crate::faults::requests::{PING, Ping, request};
 
 /// Default duration in seconds. `DOUDOU_SOAK` overrides it.
 const SECONDS: u64 = 6;
@@ -23,7 +25,7 @@ const CLIENTS: usize = 4;
 fn round(target: &Target, wire: &mut Wire) {
     let address = &target.address;
     let status = |wire: &mut Wire, bytes: &[u8], status: u16| {
-        let answer = wire.ask(bytes).unwrap();
+        let answer = wire.try_ask(bytes).unwrap();
         assert_eq!(answer.status, status, "{answer:?}");
     };
     for _ in 0..20 {
@@ -42,12 +44,12 @@ fn round(target: &Target, wire: &mut Wire) {
     // Clients that disconnect before sending, during the request body or during the response.
     drop(Wire::connect(address));
     let mut cut = Wire::connect(address);
-    cut.send(&request("POST /import", "text/plain", &[0; 1000])[..500]).unwrap();
+    cut.send(&request("POST /import", "text/plain", &[0; 1000])[..500]);
     let mut endless = Wire::connect(address);
-    endless.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+    endless.send("GET /endless HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_eq!(endless.head().unwrap().status, 200);
     let mut garbage = Wire::connect(address);
-    garbage.send(format!("{PING}garbage\r\n\r\n")).unwrap();
+    garbage.send(format!("{PING}garbage\r\n\r\n"));
     assert_eq!(garbage.answer().unwrap().status, 200);
     assert_eq!(garbage.answer().unwrap().status, 400);
 

@@ -1,4 +1,8 @@
 //! Parses svc.rs into the model and collects all errors.
+//!
+//! `state` has the struct `Types`, and the modules above it add their methods. `types` reads the
+//! uses of types and `definitions` the bodies of structs and enums. `rules` checks the validation
+//! rules of requests, and `service` builds the methods. `attributes` has one parser per attribute.
 
 pub mod attribute_table;
 mod attributes;

@@ -1,6 +1,6 @@
 //! Checks that a module uses only the modules below it.
 //!
-//! ARCHITECTURE.md gives the order, in one `text` block per crate. The first line of a block is
+//! `modules.txt` gives the order. Blank lines separate its blocks. The first line of a block is
 //! `<crate>, from the top down:`, or `<crate>::<module>, from the top down:` for the children of a
 //! large module. Each further line lists modules that may use those of later lines. Modules on one
 //! line may use each other only if the line ends with `(vocabulary)`.
@@ -122,10 +122,9 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
     found
 }
 
-/// Checks crates against the blocks of a page. Each crate needs one.
-fn check(page: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
-    let blocks =
-        page.split("```text\n").filter_map(|block| block.split("```").next()?.split_once(TITLE));
+/// Checks crates against the blocks of a text like `modules.txt`. Each crate needs one.
+fn check(text: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
+    let blocks = text.split("\n\n").filter_map(|block| block.split_once(TITLE));
     let orders: BTreeMap<_, _> = blocks.collect();
     let missing = crates.keys().filter(|name| !orders.contains_key(name.as_str()));
     let mut found: Vec<_> = missing.map(|name| format!("no block `{name}{TITLE}`")).collect();
@@ -142,8 +141,8 @@ fn check(page: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
 
 #[test]
 fn modules_use_only_modules_below_them() {
-    let found = check(&read("ARCHITECTURE.md"), &crates());
-    assert!(found.is_empty(), "the code breaks the order in ARCHITECTURE.md: {found:#?}");
+    let found = check(&read("tests/projects/tests/repository/modules.txt"), &crates());
+    assert!(found.is_empty(), "the code breaks the order in modules.txt: {found:#?}");
 }
 
 #[test]
@@ -199,7 +198,7 @@ fn the_check_covers_each_crate_and_the_children_of_listed_modules() {
         let sources = Sources::from(sources.map(|(path, code)| (path.into(), code.into())));
         let page = titles.iter().map(|title| {
             let order = if title.contains("::") { "high\nlow" } else { "big" };
-            format!("```text\n{title}{TITLE}\n{order}\n```\n")
+            format!("{title}{TITLE}\n{order}\n\n")
         });
         check(&page.collect::<String>(), &[("one".to_owned(), sources)].into()).len()
     };

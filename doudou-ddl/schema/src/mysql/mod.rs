@@ -19,7 +19,11 @@ pub mod diff;
 #[cfg(feature = "mysql")]
 mod inspect;
 #[cfg(feature = "mysql")]
+mod remembered;
+#[cfg(feature = "mysql")]
 mod session;
+#[cfg(feature = "mysql")]
+mod steps;
 
 #[cfg(feature = "mysql")]
 pub use connection::Connection;

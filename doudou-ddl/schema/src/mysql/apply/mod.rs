@@ -6,7 +6,6 @@ pub(super) mod lock;
 mod monitor;
 pub(super) mod script;
 pub(super) mod statement;
-pub(super) mod steps;
 pub(super) mod wrapper;
 
 use std::collections::BTreeSet;
@@ -19,6 +18,7 @@ use wrapper::leftovers;
 use super::diff::live::{cluster, rights, scratch, typed_plan};
 use super::session::Connection;
 use crate::mysql::model::Schema;
+use crate::mysql::steps::loss::is_lossy;
 use crate::plan::{
     ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
     Statement, admit, cancel_on,
@@ -123,11 +123,7 @@ async fn run(
         progress.started(number, &shown);
         let start = Instant::now();
         // The counts of the plan hold only until the first conversion of a table.
-        let altered = if statement::is_lossy(statement) {
-            unconverted.remove(&statement.table)
-        } else {
-            None
-        };
+        let altered = if is_lossy(statement) { unconverted.remove(&statement.table) } else { None };
         // A wrapper prints its own progress.
         let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
         let interval = progress.poll_interval().filter(|_| !is_wrapped);

@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use doudou_connect::mysql::session::{SET_EXPLICIT, STRICT};
 
-use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks, validation};
-use super::statement::{is_lossy, lock_for_loss, loose_mode, recounts};
+use super::key_checks::{CHECKS_OFF, CHECKS_ON, validation};
+use super::statement::{lock_for_loss, loose_mode, recounts};
 use super::wrapper::leftovers;
 use crate::mysql::diff::live::{cluster, scratch};
 use crate::mysql::model::Schema;
 use crate::mysql::session::Connection;
+use crate::mysql::steps::foreign_keys::KeyChecks;
+use crate::mysql::steps::loss::is_lossy;
 use crate::plan::{Allow, Change, Error, Object, Plan, Statement};
 
 /// SQL has no assertion outside routines, but an invalid `sql_mode` fails with its own text.

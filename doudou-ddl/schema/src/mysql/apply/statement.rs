@@ -3,14 +3,16 @@
 use doudou_connect::mysql::error;
 use doudou_connect::mysql::session::STRICT;
 
-use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
-use super::steps::{added_keys, lock_tables};
+use super::key_checks::{self, CHECKS_OFF, CHECKS_ON};
 use super::wrapper;
 use crate::Program;
 use crate::mysql::diff::Method;
 use crate::mysql::model::Table;
 use crate::mysql::session::Connection;
 use crate::mysql::sql::identifier;
+use crate::mysql::steps::foreign_keys::{self, KeyChecks, added_keys};
+use crate::mysql::steps::lock_tables;
+use crate::mysql::steps::loss::{is_lossy, is_unasked};
 use crate::plan::blocking::row_beyond;
 use crate::plan::{Allow, ApplyOptions, AtStake, Change, Object, Sign, Statement, TableLock};
 
@@ -60,21 +62,6 @@ pub(crate) async fn run(
         }
         (result, _) => result,
     }
-}
-
-/// Whether an admitted statement changes values, or must prove that it doesn't.
-pub(crate) fn is_lossy(statement: &Statement) -> bool {
-    statement.changes.iter().any(|change| is_unasked(change) || loses_values(change))
-}
-
-fn loses_values(change: &Change) -> bool {
-    let rows = change.at_stake.as_ref().and_then(|stake| stake.rows);
-    change.allow == Some(Allow::DataLoss) && rows != Some(0)
-}
-
-/// Whether a conversion runs without the flag, because it has no value to lose.
-fn is_unasked(change: &Change) -> bool {
-    change.allow == Some(Allow::DataLoss) && change.is_permitted
 }
 
 /// Runs a statement without strict mode, which would reject the allowed loss. The server then
@@ -141,7 +128,7 @@ pub(super) fn loose_mode() -> String {
 
 /// Returns the `LOCK TABLES` that keeps writers out between the count and the loss.
 pub(super) fn lock_for_loss(statement: &Statement, table: &Table) -> String {
-    let parents = added_keys(statement, table).map(key_checks::parent);
+    let parents = added_keys(statement, table).map(foreign_keys::parent);
     lock_tables(parents.chain([identifier(&statement.table)]).collect())
 }
 

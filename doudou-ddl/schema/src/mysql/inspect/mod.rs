@@ -4,16 +4,16 @@
 //! `information_schema`. Separate queries add views, triggers, charsets and sizes.
 
 pub(super) mod literals;
-pub(crate) mod remembered;
+mod outdated;
 pub(super) mod reverse;
 pub(super) mod unicode;
 
 use doudou_connect::mysql::batch::Row;
 use doudou_connect::mysql::error;
 
-use self::remembered::Remembered;
-use super::diff::live::scratch::SCRATCH;
+use super::remembered::Remembered;
 use super::session::Connection;
+use super::steps::trials::SCRATCH;
 use crate::mysql::model::{Schema, Table};
 use crate::mysql::{naming, sql};
 use crate::plan::{Error, Kept};
@@ -88,7 +88,7 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
     // A connection that remembers nothing starts from an empty memory each time.
     let remembers = connection.remembered.is_some();
     let mut remembered = connection.remembered.take().unwrap_or_default();
-    remembered.forget_outdated(connection, &tables).await;
+    outdated::forget(connection, &mut remembered, &tables).await;
     let are_read = read_tables(connection, &mut remembered, tables, &mut inspected).await;
     if remembers {
         connection.remembered = Some(remembered);

@@ -12,10 +12,10 @@ use doudou_connect::mysql;
 use doudou_connect::mysql::batch::{Answer, Batcher, Each};
 use doudou_connect::mysql::session::Session;
 
-use super::apply::steps::Steps;
 use super::database::ConnectOptions;
-use super::diff::live::online::Trials;
-use super::inspect::remembered::Remembered;
+use super::remembered::Remembered;
+use super::steps::Steps;
+use super::steps::trials::Trials;
 use crate::mysql::model::Server;
 use crate::plan::Error;
 

@@ -9,11 +9,11 @@
 
 use super::leftovers::is_of_tool;
 use crate::lexer::{self, Syntax};
-use crate::mysql::apply::steps::{Altered, Step};
 use crate::mysql::model::{
     Column, ColumnType, DefaultValue, Index, IndexKind, Server, Table, same_name,
 };
 use crate::mysql::sql;
+use crate::mysql::steps::{Altered, Step};
 use crate::plan::{Allow, Attribute, Change, Edit, Object, Risk, Statement, Wrapper};
 
 const NUMBERS: &str = "the tool could give a row another number each time that it writes it";

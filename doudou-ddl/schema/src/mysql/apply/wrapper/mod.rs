@@ -11,12 +11,12 @@ use doudou_connect::mysql::Tls;
 use hazards::Copying;
 use leftovers::Marker;
 
-use super::steps::Altered;
 use crate::mysql::diff::Method;
 use crate::mysql::inspect;
 use crate::mysql::model::Table;
 use crate::mysql::session::Connection;
 use crate::mysql::sql::identifier;
+use crate::mysql::steps::Altered;
 use crate::plan::{Conflict, Cost, Error, Statement, TableLock, Work, Wrapper, split_alter};
 
 /// The time between two looks at the running tool.

@@ -2,11 +2,11 @@
 
 use doudou_connect::topology::refuse_or_warn;
 
-use crate::mysql::apply::statement::is_lossy;
 use crate::mysql::model::Server;
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::session::Connection;
+use crate::mysql::steps::loss::is_lossy;
 use crate::plan::{Error, Object, Plan, Sign, Statement};
 
 /// Fails before the first statement of a plan, or warns if unsafe topologies are allowed.

@@ -19,11 +19,11 @@ use doudou_connect::mysql::batch::Row;
 use doudou_connect::mysql::error;
 use timestamps::keep_implicit;
 
-use crate::mysql::apply::steps::Steps;
 use crate::mysql::diff::{Changing, Spellings, complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::session::Connection;
+use crate::mysql::steps::Steps;
 use crate::mysql::{inspect, naming, sql};
 use crate::plan::wording::example;
 use crate::plan::{

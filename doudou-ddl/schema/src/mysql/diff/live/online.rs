@@ -3,19 +3,17 @@
 //! Each statement is tried with ever more costly algorithms, and later runs with the first that the
 //! server accepts. The copy has no foreign keys and no past, so rules make up for those.
 
-use std::collections::HashMap;
-
 use doudou_connect::mysql::error;
 
-use super::scratch::{self, SCRATCH};
-use super::zone;
+use super::{scratch, zone};
 use crate::lexer::{self, Syntax};
-use crate::mysql::apply::steps::Altered;
 use crate::mysql::apply::wrapper;
 use crate::mysql::diff::Method;
 use crate::mysql::model::{ColumnType, DefaultValue, Server, same_name};
 use crate::mysql::session::Connection;
 use crate::mysql::sql::{identifier, string};
+use crate::mysql::steps::Altered;
+use crate::mysql::steps::trials::{Finding, SCRATCH, Trials};
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
     Algorithm, Cost, Edit, Error, Lock, Object, Sign, Statement, TableLock, Work, Wrapper,
@@ -27,23 +25,6 @@ const NO_COPY: &str = "ALGORITHM=NOCOPY, LOCK=NONE";
 const IN_PLACE: &str = "ALGORITHM=INPLACE, LOCK=NONE";
 const SHARED: &str = "ALGORITHM=INPLACE, LOCK=SHARED";
 const COPY: &str = "ALGORITHM=COPY";
-
-/// The trials of a connection.
-#[derive(Debug, Default)]
-pub(crate) struct Trials {
-    /// Whether each plan is tried. Otherwise only a table is whose cost was asked for.
-    is_on: bool,
-    pub(crate) wrapper: Option<Wrapper>,
-    /// The result for the SQL of each statement, until a plan runs. `None` if its trial failed.
-    pub(crate) findings: HashMap<String, Option<Finding>>,
-}
-
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Finding {
-    method: Method,
-    algorithm: &'static str,
-    is_estimate: bool,
-}
 
 impl Connection {
     /// See [`crate::Connection::measure_costs`].

@@ -11,10 +11,9 @@ use crate::mysql::model::{IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::session::Connection;
 use crate::mysql::sql;
+use crate::mysql::steps::trials::SCRATCH;
 use crate::plan::{Change, Error, Object, Plan, Refusal};
 
-/// The name of the empty table. Inspection ignores it.
-pub(crate) const SCRATCH: &str = "_doudou_ddl_scratch";
 const DOING: &str = "validating partitions and table options";
 
 /// Keeps other sessions away from [`SCRATCH`], because a plan takes no other lock. Returns `false`

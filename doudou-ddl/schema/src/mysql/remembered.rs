@@ -13,8 +13,6 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use crate::mysql::model::Table;
-use crate::mysql::session::Connection;
-use crate::mysql::{naming, sql};
 use crate::naming::{Naming, TableKey};
 use crate::plan::Plan;
 
@@ -30,20 +28,20 @@ pub(crate) struct Remembered {
 
 /// One column of a foreign key, with all names in the form in which they are compared.
 #[derive(PartialEq, Eq, Hash)]
-struct KeyColumn {
-    table: TableKey,
-    key: String,
-    column: String,
-    parent: TableKey,
-    referenced: String,
+pub(crate) struct KeyColumn {
+    pub(crate) table: TableKey,
+    pub(crate) key: String,
+    pub(crate) column: String,
+    pub(crate) parent: TableKey,
+    pub(crate) referenced: String,
 }
 
 impl Remembered {
-    pub(super) fn get(&self, table: &TableKey) -> Option<&Table> {
+    pub(crate) fn get(&self, table: &TableKey) -> Option<&Table> {
         self.tables.get(table)
     }
 
-    pub(super) fn insert(&mut self, key: TableKey, table: &Table) {
+    pub(crate) fn insert(&mut self, key: TableKey, table: &Table) {
         self.tables.insert(key, table.clone());
     }
 
@@ -68,56 +66,35 @@ impl Remembered {
         self.watched.len()
     }
 
-    /// Forgets the definitions that may be outdated. `existing` has all present tables.
-    pub(super) async fn forget_outdated(
+    /// Forgets the watched tables, after adding to them those that have appeared or vanished.
+    /// `existing` has all present tables.
+    ///
+    /// Returns the watched tables if a remembered one may refer to them. The caller must then pass
+    /// their present foreign keys to [`Self::forget_changed_children`].
+    pub(crate) fn forget_watched(
         &mut self,
-        connection: &mut Connection,
+        naming: &Naming,
         existing: &[String],
-    ) {
+    ) -> Option<&BTreeSet<TableKey>> {
         if self.tables.is_empty() {
-            return;
+            return None;
         }
-        let naming = naming(connection.server());
         let existing: HashSet<_> = existing.iter().map(|name| naming.key_in(None, name)).collect();
         let known: HashSet<_> = self.tables.keys().cloned().collect();
         self.watched.extend(existing.symmetric_difference(&known).cloned());
         self.tables.retain(|key, _| !self.watched.contains(key));
-        if self.tables.is_empty() || self.watched.is_empty() {
-            return;
-        }
-
-        let Some(present) = self.present_keys(connection, &naming).await else {
-            // A proxy may not know the catalogue's view.
-            return self.forget();
-        };
-        for column in present.symmetric_difference(&self.remembered_keys(&naming)) {
-            self.tables.remove(&column.table);
-        }
+        if self.tables.is_empty() || self.watched.is_empty() { None } else { Some(&self.watched) }
     }
 
-    /// Reads the foreign keys to the watched tables. Returns `None` if the query fails.
-    async fn present_keys(
-        &self,
-        connection: &mut Connection,
+    /// Forgets the tables whose foreign keys to the watched ones differ from the `present` keys.
+    pub(crate) fn forget_changed_children(
+        &mut self,
         naming: &Naming,
-    ) -> Option<HashSet<KeyColumn>> {
-        let parents: Vec<_> = self.watched.iter().map(|key| sql::string(key.as_str())).collect();
-        let query = format!(
-            "SELECT table_name, constraint_name, column_name, referenced_table_name, \
-             referenced_column_name FROM information_schema.key_column_usage \
-             WHERE table_schema = DATABASE() AND referenced_table_schema = DATABASE() \
-             AND referenced_table_name IN ({})",
-            parents.join(", ")
-        );
-        let sets = connection.query(query).await.complete("reading the foreign keys").ok()?;
-        let columns = sets.iter().flatten().map(|row| KeyColumn {
-            table: naming.key_in(None, &row.text(0)),
-            key: row.text(1).to_lowercase(),
-            column: row.text(2).to_lowercase(),
-            parent: naming.key_in(None, &row.text(3)),
-            referenced: row.text(4).to_lowercase(),
-        });
-        Some(columns.collect())
+        present: &HashSet<KeyColumn>,
+    ) {
+        for column in present.symmetric_difference(&self.remembered_keys(naming)) {
+            self.tables.remove(&column.table);
+        }
     }
 
     /// Returns the foreign keys of the remembered tables to the watched ones.

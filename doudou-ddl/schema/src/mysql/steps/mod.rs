@@ -1,16 +1,22 @@
 //! Decides how each statement of a plan runs: under which locks, and with which key checks.
+//!
+//! This needs no server. A connection keeps the result, `diff::live` refines it by trials, and
+//! `apply` follows it.
+
+pub(crate) mod foreign_keys;
+pub(crate) mod loss;
+pub(crate) mod trials;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::key_checks::{self, KeyChecks};
-use super::statement::is_lossy;
+use self::foreign_keys::{KeyChecks, added_keys, changed_keys};
+use self::loss::is_lossy;
 use crate::mysql::diff::{Method, Spellings};
 use crate::mysql::model::{ColumnType, ForeignKey, Schema, Server, Table, same_name};
-
 use crate::mysql::sql::identifier;
-use crate::plan::{Change, Cost, Edit, Effect, Object, Plan, Statement, TableLock, Work};
+use crate::plan::{Change, Cost, Effect, Object, Plan, Statement, TableLock, Work};
 
 /// The way in which a statement runs.
 #[derive(Debug, Clone)]
@@ -92,7 +98,7 @@ impl Steps {
             if step.is_locked {
                 locked.insert(identifier(&statement.table));
                 let keys = table.into_iter().flat_map(|(_, new)| added_keys(statement, new));
-                locked.extend(keys.map(key_checks::parent));
+                locked.extend(keys.map(foreign_keys::parent));
             }
             if let Some((Some(old), new)) = table.filter(|_| statement.effect() == Effect::Alter) {
                 step.alter(statement, [old, new], server, has_copied);
@@ -170,7 +176,7 @@ impl Step {
         let adds_keys = added_keys(statement, new).next().is_some();
         let may_have_other_values = self.is_locked
             && has_copied
-            && !added_keys(statement, new).all(|key| key_checks::is_renamed(statement, key));
+            && !added_keys(statement, new).all(|key| foreign_keys::is_renamed(statement, key));
         if !adds_keys || method != Method::Copy && !may_have_other_values {
             self.key_checks = KeyChecks::choose(statement, [old, new], self.is_locked);
         }
@@ -222,25 +228,8 @@ fn widens_integer(change: &Change, tables: [&Table; 2]) -> bool {
 }
 
 /// Returns the statement that keeps other sessions away from the quoted tables.
-pub(super) fn lock_tables(names: BTreeSet<String>) -> String {
+pub(crate) fn lock_tables(names: BTreeSet<String>) -> String {
     format!("LOCK TABLES {} WRITE", names.into_iter().collect::<Vec<_>>().join(" WRITE, "))
-}
-
-/// Returns the name of each foreign key that a statement changes, and whether it drops that key.
-fn changed_keys(statement: &Statement) -> impl Iterator<Item = (&str, bool)> {
-    statement.changes.iter().filter_map(|change| {
-        let Object::ForeignKey(name) = change.object() else { return None };
-        Some((name, matches!(change.edit, Edit::Drop(_) | Edit::Suspend(_))))
-    })
-}
-
-/// Returns the foreign keys of `table` that an `ALTER TABLE` adds.
-pub(super) fn added_keys<'a>(
-    statement: &'a Statement,
-    table: &'a Table,
-) -> impl Iterator<Item = &'a ForeignKey> {
-    let added = changed_keys(statement).filter(|(_, is_dropped)| !is_dropped);
-    added.filter_map(|(name, _)| table.foreign_key(name))
 }
 
 /// Returns the statements from the first drop of a key that is added again to the last addition.

@@ -56,7 +56,7 @@ impl ExternalDrift {
     /// Plans as if the project owned all tables, because only a planner sees every difference.
     async fn find(compared: &mut Compared<'_>) -> Result<Self, Failure> {
         let Compared { release, connection, declared, pass, .. } = compared;
-        if release.external_tables.is_empty() {
+        if release.settings().external_tables.is_empty() {
             return Ok(Self::default());
         }
         let pass = release.as_owner(&pass.survey).plan(connection, &[]).await;

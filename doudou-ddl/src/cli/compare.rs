@@ -16,8 +16,8 @@ use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, Error, Options, Wrapper};
 use doudou_schema::release::{
-    Finding, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Verdict, Version, protection,
-    records,
+    Finding, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Settings, Verdict, Version,
+    protection, records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
@@ -86,7 +86,7 @@ impl Compared<'_> {
             script::statement(statement, sql, connection.cost(statement))
         });
         if !plan.is_empty() {
-            statements.insert_str(0, &connection.expect_database(release.has_edition));
+            statements.insert_str(0, &connection.expect_database(release.settings().has_edition));
         }
         let body = script::body(
             pass,
@@ -307,19 +307,21 @@ impl<'a> Inputs<'a> {
         let sync = self.purpose.sync();
         let version = Version::new("", COMMAND_VERSION, self.target.kind(), tables, Duration::ZERO);
 
-        let mut release =
-            Release::new(tables.clone(), self.options.clone(), Role::Command, version);
-        release.has_edition = has_edition(&self.folder);
-        release.is_review = matches!(self.purpose, Purpose::Document | Purpose::Review);
-        release.numbered_enums.extend(self.declared.numbered_enums());
-        release.ignores_versions = self.compare.ignore_versions;
-        release.ignores_mentions = self.compare.ignore_mentions;
-        release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
-        release.begins_records = sync.is_some_and(|sync| sync.records);
-        release.external_tables.clone_from(&self.external);
-        release.unused_prefix.clone_from(&session.unused_prefix);
-        release.replicas.clone_from(&self.replicas);
-        release
+        let settings = Settings {
+            has_edition: has_edition(&self.folder),
+            is_review: matches!(self.purpose, Purpose::Document | Purpose::Review),
+            numbered_enums: self.declared.numbered_enums().into_iter().collect(),
+            ignores_versions: self.compare.ignore_versions,
+            ignores_mentions: self.compare.ignore_mentions,
+            allowed_drops: sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default(),
+            begins_records: sync.is_some_and(|sync| sync.records),
+            external_tables: self.external.clone(),
+            unused_prefix: session.unused_prefix.clone(),
+            replicas: self.replicas.clone(),
+            ..Settings::default()
+        };
+        Release::new(tables.clone(), self.options.clone(), Role::Command, version)
+            .with_settings(settings)
     }
 }
 
@@ -363,7 +365,7 @@ async fn compare_tables<'a>(
         Err(error) => return Err(failure(&error, &naming, &inputs.declared.places)),
     };
     // A sync and a script give this advice with their refusal.
-    if release.is_review && pass.is_refused() {
+    if release.settings().is_review && pass.is_refused() {
         output::warn(release.widening_advice(&pass.survey, target.kind()));
     }
 
@@ -376,8 +378,11 @@ async fn compare_tables<'a>(
 
     let own_tables = missing_own_tables(session, purpose, &inputs.folder, connection).await?;
     let is_protected = protection::is_on(connection).await?;
-    let for_records =
-        if release.begins_records { records::missing(connection).await? } else { Vec::new() };
+    let for_records = if release.settings().begins_records {
+        records::missing(connection).await?
+    } else {
+        Vec::new()
+    };
     Ok(Continue(Compared {
         declared: inputs.declared,
         options: compare,
@@ -405,7 +410,7 @@ async fn required_binding(
 ) -> Result<Binding, Failure> {
     if sync.any_database {
         Ok(Binding::None)
-    } else if release.has_edition || protection::is_on(connection).await? {
+    } else if release.settings().has_edition || protection::is_on(connection).await? {
         Ok(Binding::Server)
     } else {
         Ok(Binding::ServerOrAddress)

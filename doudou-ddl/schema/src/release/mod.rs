@@ -70,6 +70,7 @@ mod facts;
 mod model;
 mod planning;
 pub mod records;
+mod settings;
 mod survey;
 mod tasks;
 
@@ -90,11 +91,10 @@ pub use planning::undone::undone_declarations;
 pub use records::identity::Identity;
 pub use records::store::heartbeat_interval;
 pub use records::{history, protection};
+pub use settings::{Mode, Settings};
 pub use survey::{Pass, Survey};
 
 use self::bridge::{Late, Obstacles};
-use doudou_connect::Replicas;
-
 use crate::declared::Table;
 use crate::naming::TableKey;
 use crate::plan::Options;
@@ -103,41 +103,11 @@ use crate::plan::Options;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Release {
-    /// The names of the program's own data migration steps. No table gets a stricter definition
-    /// until all of them have finished.
-    pub steps: Vec<String>,
-    /// Whether the sync changes the tables, only compares them, or skips both. Default: it changes
-    /// them.
-    pub mode: Mode,
-    /// Whether to migrate without waiting for other running versions. External readers still count.
-    pub ignores_versions: bool,
-    /// Whether to ignore unmanaged triggers, views and routines whose only known dependency on a
-    /// column is that their SQL text contains its name.
-    pub ignores_mentions: bool,
-    /// Whether this sync may remove the old name of a renamed table or column once no version needs
-    /// it. Default: true for `doudou ddl sync` and in development.
-    pub finishes_renames: bool,
-    /// The largest table, in rows, on which a statement that blocks writes may run. Default: no
-    /// limit.
-    pub blocking_rows: Option<u64>,
-    /// The read replicas to watch: a backfill pauses while one of them lags. Default: none.
-    pub replicas: Replicas,
-    /// The objects that may be dropped without the permission for all drops, each as its
-    /// [path](crate::plan::Change::path). The table's prefix may be left out.
-    pub allowed_drops: Vec<String>,
-    /// Whether the caller creates the records after this sync. As with existing records, a default
-    /// name then doesn't prove that a struct has made an object.
-    pub begins_records: bool,
-    /// The patterns of the tables that another program owns. They are compared, but never changed.
-    pub external_tables: Vec<String>,
-    /// The service's table prefix, if this sync lacks it. Its tables are not taken for renamed ones.
-    pub unused_prefix: Option<String>,
-    /// Whether the package of the structs has the edition, which turns some warnings into refusals.
-    pub has_edition: bool,
-    /// Whether the plan is only for review, so that another account may check and apply it.
-    pub is_review: bool,
-    /// The columns whose field is an enum with a `repr`, as pairs of full table name and column name.
-    pub numbered_enums: BTreeSet<(String, String)>,
+    settings: Settings,
+    /// Follows from the role that the sync was created with, even if it stands back later.
+    finishes_renames_by_default: bool,
+    /// The names of the program's own data migration steps.
+    steps: Vec<String>,
     /// The columns that stay although they have no field, as pairs of table and column name.
     kept_columns: BTreeSet<(TableKey, String)>,
     /// The saved plan that this sync must keep to.
@@ -163,18 +133,6 @@ pub enum Role {
     Development,
     /// `doudou ddl sync`. An operator runs it deliberately, so every difference counts as intended.
     Command,
-}
-
-/// The extent of a sync: migrate, only compare, or neither.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Mode {
-    /// Compares the tables with the structs, and migrates them.
-    Apply,
-    /// Compares the tables with the structs, but doesn't change them.
-    Check,
-    /// Neither compares nor changes the tables. Only the version records are read.
-    Off,
 }
 
 /// Whether a sync records the program's version in the database.
@@ -205,20 +163,9 @@ impl Release {
     pub fn new(tables: Vec<Table>, options: Options, role: Role, version: Version) -> Self {
         let is_named = role == Role::Command || !version.service.is_empty();
         Self {
+            settings: Settings::default(),
+            finishes_renames_by_default: matches!(role, Role::Command | Role::Development),
             steps: Vec::new(),
-            mode: Mode::Apply,
-            ignores_versions: false,
-            ignores_mentions: false,
-            finishes_renames: matches!(role, Role::Command | Role::Development),
-            blocking_rows: None,
-            replicas: Replicas::default(),
-            allowed_drops: Vec::new(),
-            begins_records: false,
-            external_tables: Vec::new(),
-            unused_prefix: None,
-            has_edition: false,
-            is_review: false,
-            numbered_enums: BTreeSet::new(),
             kept_columns: BTreeSet::new(),
             saved: None,
             tables,
@@ -228,6 +175,18 @@ impl Release {
             recording: if is_named { Recording::On } else { Recording::Off },
             learned: Learned::default(),
         }
+    }
+
+    /// Names the program's own data migration steps. No table gets a stricter definition until all
+    /// of them have finished.
+    pub fn set_steps(&mut self, names: Vec<String>) {
+        self.steps = names;
+    }
+
+    /// Returns the names of [`Self::set_steps`].
+    #[must_use]
+    pub fn steps(&self) -> &[String] {
+        &self.steps
     }
 
     /// Returns the program version whose tables this sync migrates to.

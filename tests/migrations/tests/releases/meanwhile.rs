@@ -2,7 +2,7 @@
 //! sync remembers the definitions of those tables.
 
 use doudou_schema::plan::{Allow, ApplyOptions, Progress};
-use doudou_schema::release::{Locking, MigrationLock, Release};
+use doudou_schema::release::{Locking, MigrationLock, Release, Settings};
 use doudou_test_support::mysql_server::{execute, on_a_thread, servers};
 
 use super::shop::{Shop, item};
@@ -66,8 +66,9 @@ async fn a_table_is_read_again_before_its_first_change() {
 
         // The index is dropped only after the backfill.
         let structs = item(r#"#[dd(fill = "price * 100")] cents: i32"#) + &part("size: i32");
-        let mut release = shop.release("", "command", &structs);
-        release.allowed_drops = vec!["item.price".to_owned()];
+        let allowed_drops = vec!["item.price".to_owned()];
+        let settings = Settings { allowed_drops, ..Settings::default() };
+        let release = shop.release("", "command", &structs).with_settings(settings);
         let index = "CREATE UNIQUE INDEX mine ON part (id, size)";
         let outcome = sync_beside(&shop, release, &[], index).await;
         assert!(database.run("DROP INDEX mine ON part").await.is_ok(), "{outcome}");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use doudou_db::Error;
 use doudou_migration_tests::{after, before};
-use doudou_schema::release::{history, records};
+use doudou_schema::release::{Settings, history, records};
 use doudou_test_support::fails;
 
 use super::shop::{item, on_all, refused, remains};
@@ -51,8 +51,8 @@ async fn a_reader_and_an_idle_service_keep_their_column_until_they_are_forgotten
         shop.expire("1.0").await;
         remains(shop.command(&renamed).await, "waits for the reader reports and weekly 1.0");
         records::forget(connection, "weekly").await.unwrap();
-        let mut forced = shop.release("", "command", &renamed);
-        forced.ignores_versions = true;
+        let settings = Settings { ignores_versions: true, ..Settings::default() };
+        let forced = shop.release("", "command", &renamed).with_settings(settings);
         remains(shop.sync(forced).await, "waits for the reader reports");
         records::forget(connection, "reports").await.unwrap();
         assert_eq!(shop.command(&renamed).await.unwrap(), "");
@@ -66,9 +66,8 @@ async fn a_start_does_not_block_a_large_table() {
         shop.start("1.0", &item("price: i32")).await.unwrap();
         shop.run("INSERT INTO item VALUES (1, 1), (2, 2), (3, 3)").await;
         let start = async |version, fields, rows| {
-            let mut release = shop.release("shop", version, &item(fields));
-            release.blocking_rows = Some(rows);
-            shop.sync(release).await
+            let settings = Settings { blocking_rows: Some(rows), ..Settings::default() };
+            shop.sync(shop.release("shop", version, &item(fields)).with_settings(settings)).await
         };
         refused(start("2.0", "price: i64", 2).await, "DB_BLOCKING_ROWS");
         start("2.0", "price: i32, stock: Option<i32>", 2).await.unwrap();

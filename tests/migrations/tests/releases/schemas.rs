@@ -1,6 +1,7 @@
 //! Releases of tables in other schemas of PostgreSQL, also beside a table of the same name.
 
 use doudou_schema::plan::{Object, Options};
+use doudou_schema::release::Settings;
 use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 
@@ -81,9 +82,13 @@ async fn a_rename_permits_no_drop_in_a_table_of_the_same_name() {
             shop.run("DROP EVENT TRIGGER fail").await;
             shop.expire("2.0").await;
 
-            let mut release = shop.release("", "command", &(renamed + &namesake("")));
-            release.ignores_versions = true;
-            release.allowed_drops = vec!["auth.users.price".to_owned()];
+            let settings = Settings {
+                ignores_versions: true,
+                allowed_drops: vec!["auth.users.price".to_owned()],
+                ..Settings::default()
+            };
+            let release =
+                shop.release("", "command", &(renamed + &namesake(""))).with_settings(settings);
             let outcome = shop.sync(release).await;
             assert!(has_column(&shop.db, table, "price").await, "{table} has lost its column");
             refused(outcome, "price");

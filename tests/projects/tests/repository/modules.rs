@@ -5,7 +5,8 @@
 //! large module. Each further line lists modules that may use those of later lines. Modules on one
 //! line may use each other only if the line ends with `(vocabulary)`.
 //!
-//! Uses are found by their paths, so a call of a method doesn't count.
+//! Uses are found by their paths, so a call of a method doesn't count. The methods of a sync lie in
+//! several layers, and have a check of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,6 +144,38 @@ fn check(text: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
 fn modules_use_only_modules_below_them() {
     let found = check(&read("tests/projects/tests/repository/modules.txt"), &crates());
     assert!(found.is_empty(), "the code breaks the order in modules.txt: {found:#?}");
+}
+
+/// Returns the names of the methods in a file's blocks `impl Release`.
+fn methods_of_release(code: &str) -> Vec<&str> {
+    let blocks =
+        code.split("\nimpl Release {\n").skip(1).filter_map(|rest| rest.split("\n}").next());
+    let signatures = blocks.flat_map(|block| block.split(" fn ").skip(1));
+    signatures.filter_map(|signature| signature.split(['(', '<']).next()).collect()
+}
+
+#[test]
+fn a_sync_calls_none_of_its_methods_from_a_higher_layer() {
+    let orders = read("tests/projects/tests/repository/modules.txt");
+    let (_, rest) = orders.split_once(&format!("doudou-schema::release{TITLE}")).unwrap();
+    let layers: Vec<&str> = rest.split("\n\n").next().unwrap().split_whitespace().collect();
+    let crates = crates();
+
+    let mut higher_methods = Vec::new();
+    for layer in layers {
+        let folder = format!("release/{layer}");
+        let files = crates["doudou-schema"].iter().filter(|(path, _)| path.starts_with(&folder));
+        for (path, code) in files.clone() {
+            let has_methods = !methods_of_release(code).is_empty();
+            for method in &higher_methods {
+                let is_called = code.contains(&format!("release.{method}("))
+                    || (has_methods && code.contains(&format!("self.{method}(")));
+                assert!(!is_called, "{path} calls `{method}`");
+            }
+        }
+        higher_methods.extend(files.flat_map(|(_, code)| methods_of_release(code)));
+    }
+    assert!(higher_methods.contains(&"is_external"), "the methods weren't found");
 }
 
 #[test]

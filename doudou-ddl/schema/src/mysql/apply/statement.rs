@@ -14,7 +14,7 @@ use crate::mysql::steps::foreign_keys::{self, KeyChecks, added_keys};
 use crate::mysql::steps::lock_tables;
 use crate::mysql::steps::loss::{is_lossy, is_unasked};
 use crate::plan::blocking::row_beyond;
-use crate::plan::{Allow, ApplyOptions, AtStake, Change, Object, Sign, Statement, TableLock};
+use crate::plan::{ApplyOptions, AtStake, Change, Object, Sign, Statement, TableLock};
 
 /// The most rows of a table that is copied in a moment.
 const FEW_ROWS: u64 = 10_000;

@@ -113,7 +113,7 @@ impl Release {
         let dialect = connection.dialect();
         let mut missing = BTreeMap::new();
         let mut constants = Vec::new();
-        for own in facts.wanted.iter().filter(|_| self.mode == Mode::Apply) {
+        for own in facts.wanted.iter().filter(|_| self.settings.mode == Mode::Apply) {
             let (Some(tenant), Some((tenants, id))) = (own.tenant(), table_of_tenants(facts, own))
             else {
                 continue;

@@ -193,7 +193,7 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<Pass, Error> {
         let has_steps = self.steps.iter().any(|step| !pass.survey.has_finished(step));
-        let has_changes = self.mode == Mode::Apply && !pass.is_empty();
+        let has_changes = self.settings.mode == Mode::Apply && !pass.is_empty();
         if !has_steps && !has_changes {
             return Ok(pass);
         }
@@ -229,7 +229,7 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<(Report, Pass), Error> {
         let mut report = Report::default();
-        if self.mode != Mode::Apply {
+        if self.settings.mode != Mode::Apply {
             self.record(connection, &pass.survey).await?;
             return Ok((report, pass));
         }
@@ -261,7 +261,7 @@ impl Release {
             self.keep_to_saved(&pass)?;
             report_new_remarks(&pass, &mut shown_remarks, progress);
             if has_backfill(&pass) {
-                replicas::check(&self.replicas).await?;
+                replicas::check(&self.settings.replicas).await?;
             }
             for task in &pass.survey.bridge.tasks {
                 task.check(connection, &pass.survey).await?;
@@ -342,7 +342,7 @@ impl Release {
         mut pass: Pass,
         allow: &[Allow],
     ) -> Result<Pass, Error> {
-        let Some(rows) = self.blocking_rows else { return Ok(pass) };
+        let Some(rows) = self.settings.blocking_rows else { return Ok(pass) };
         while !pass.is_refused()
             && let Some(Blocking { table, what }) =
                 connection.blocking(&pass.plan, rows).await?.pop()
@@ -460,7 +460,7 @@ impl Release {
 
     /// Whether the server estimates that a statement's table has more than `blocking_rows` rows.
     fn exceeds_blocking_rows(&self, statement: &Statement) -> bool {
-        match (statement.estimate, self.blocking_rows) {
+        match (statement.estimate, self.settings.blocking_rows) {
             (Some(estimate), Some(limit)) => estimate.rows > limit,
             _ => false,
         }
@@ -489,7 +489,9 @@ impl Release {
                     Entry::begin(self, &pass.survey, connection, statements, progress).await;
 
                 let mut started = Vec::new();
-                result = task.run(connection, table, &self.replicas, progress, &mut started).await;
+                result = task
+                    .run(connection, table, &self.settings.replicas, progress, &mut started)
+                    .await;
 
                 let outcome = result.as_ref().copied().map_err(Error::to_string);
                 entry.end_with(connection, &started, outcome).await;

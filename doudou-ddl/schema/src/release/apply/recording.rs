@@ -8,7 +8,7 @@ use crate::plan::Error;
 use crate::release::bridge::unsettled;
 use crate::release::model::version::Version;
 use crate::release::records::store;
-use crate::release::{Mode, Recording, Release, Role, Survey};
+use crate::release::{Recording, Release, Role, Survey};
 
 impl Release {
     /// Whether a record counts as running for longer than one heartbeat interval. If so, no other
@@ -45,9 +45,7 @@ impl Release {
             self.recording = Recording::Off;
             self.role = Role::Unrecorded;
         }
-        if self.mode == Mode::Apply {
-            self.mode = Mode::Check;
-        }
+        self.only_check();
     }
 
     /// Records this version before it changes the schema, so that an older version doesn't undo the
@@ -108,7 +106,7 @@ impl Release {
                      WHERE id = {own}",
                     dialect.string(tables)
                 );
-            } else if self.ignores_versions {
+            } else if self.settings.ignores_versions {
                 undo.push(format!(
                     "UPDATE {VERSIONS} SET needed_until = {until} WHERE id = {} AND needed_until = 0",
                     dialect.string(id)

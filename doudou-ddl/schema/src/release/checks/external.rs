@@ -13,7 +13,7 @@ use crate::release::model::usage::former_names;
 /// Finds the first such table that the change of an own table would reach, through a foreign key or
 /// a shared type.
 pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
-    if release.external_tables.is_empty() {
+    if release.settings.external_tables.is_empty() {
         return Ok(Vec::new());
     }
     let statements = pass.plan.statements.iter();
@@ -40,13 +40,13 @@ pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> F
         naming.is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
     };
     let mut entries: Vec<_> =
-        release.external_tables.iter().filter(|entry| !entry.contains('*')).collect();
+        release.settings.external_tables.iter().filter(|entry| !entry.contains('*')).collect();
     for own in release.tables() {
         for table in former_names(own).chain([own.full_name().to_string()]) {
             entries.retain(|entry| !names(entry, &table));
         }
     }
-    if entries.is_empty() || release.mode == Mode::Off {
+    if entries.is_empty() || release.settings.mode == Mode::Off {
         return Ok(Vec::new());
     }
     for table in connection.table_names().await? {

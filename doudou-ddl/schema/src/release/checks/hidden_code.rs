@@ -8,7 +8,7 @@ use crate::release::model::finding::Finding;
 pub(super) async fn at_risk(
     Review { release, connection, pass, changed_tables }: Review<'_>,
 ) -> Findings {
-    if release.ignores_mentions {
+    if release.settings.ignores_mentions {
         return Ok(Vec::new());
     }
     let mut may_break = false;
@@ -32,7 +32,7 @@ pub(super) async fn at_risk(
         texts.extend(hidden_code(connection).await?);
     }
     if loses_names {
-        texts.extend(missing_rights(connection, release.is_review).await);
+        texts.extend(missing_rights(connection, release.settings.is_review).await);
     }
     Ok(texts.into_iter().map(Finding::of_sync).collect())
 }

@@ -12,7 +12,7 @@ use crate::release::model::finding::Finding;
 
 pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
     let naming = pass.survey.naming();
-    if release.mode == Mode::Off || naming.ignores_case() {
+    if release.settings.mode == Mode::Off || naming.ignores_case() {
         return Ok(Vec::new());
     }
     let options = &release.options;

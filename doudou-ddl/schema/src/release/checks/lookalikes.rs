@@ -31,7 +31,7 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
     unclaimed.retain(|table| {
         !declared.contains(&without_case(table)) && !is_of_other_service(release, survey, table)
     });
-    if let Some(prefix) = &release.unused_prefix {
+    if let Some(prefix) = &release.settings.unused_prefix {
         unclaimed.retain(|table| !naming.has_prefix(table.as_str(), prefix));
     }
     if created.is_empty() || unclaimed.is_empty() {

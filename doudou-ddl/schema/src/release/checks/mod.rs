@@ -110,7 +110,7 @@ impl Check {
     /// Returns the level of the check's findings in this sync, or `None` if the check is off.
     fn level(&self, release: &Release) -> Option<Level> {
         let levels = if release.role == Role::Command { self.command } else { self.service };
-        if release.has_edition { levels.with_edition } else { levels.without_edition }
+        if release.settings.has_edition { levels.with_edition } else { levels.without_edition }
     }
 
     /// Gives the findings of this check its name and their level.

@@ -7,7 +7,7 @@ use crate::plan::Effect;
 use crate::release::model::finding::Finding;
 
 pub(super) async fn forgotten(Review { release, pass, .. }: Review<'_>) -> Findings {
-    let Some(prefix) = &release.unused_prefix else { return Ok(Vec::new()) };
+    let Some(prefix) = &release.settings.unused_prefix else { return Ok(Vec::new()) };
     let naming = pass.survey.naming();
     let kept: HashSet<_> = pass.plan.kept.iter().map(|kept| naming.parse(&kept.table)).collect();
     let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);

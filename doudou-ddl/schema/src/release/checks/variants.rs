@@ -66,7 +66,7 @@ async fn added(review: Review<'_>, has_rows: bool) -> Result<Vec<(&Table, &Colum
 
 /// Whether a field is an enum, which is stored as a label or as a number.
 fn is_enum(release: &Release, survey: &Survey, own: &Table, field: &Column) -> bool {
-    release.numbered_enums.contains(&(own.full_name().to_string(), field.name.clone()))
+    release.settings.numbered_enums.contains(&(own.full_name().to_string(), field.name.clone()))
         || matches!(survey.facts.kind.capacity(own, field), Capacity::Labels(_))
 }
 

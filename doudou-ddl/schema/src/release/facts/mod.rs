@@ -212,9 +212,9 @@ impl Release {
         // has nothing to decide. It passes the structs to the planner as they are.
         let needs_only_planner = self.role == Role::Command
             && facts.records.is_empty()
-            && self.external_tables.is_empty()
+            && self.settings.external_tables.is_empty()
             && !facts.wanted.iter().any(former::has_history);
-        if self.mode == Mode::Off || needs_only_planner {
+        if self.settings.mode == Mode::Off || needs_only_planner {
             return Ok(Facts { is_shallow: true, ..facts });
         }
 
@@ -257,7 +257,7 @@ impl Release {
                 let alias = transitions.iter().find(|transition| transition.is_alias());
                 let next_name = alias.map_or(&own.name, |transition| &transition.target);
                 let mut found = unmanaged_objects::read(connection, &name, next_name).await?;
-                if self.ignores_mentions {
+                if self.settings.ignores_mentions {
                     found.retain(|object| !object.is_code());
                 }
                 facts.unmanaged_objects.insert(key.clone(), found);

@@ -23,7 +23,7 @@ impl Release {
         let fired = rows.into_iter().filter_map(|row| {
             let [name, definition] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
             let is_aware = definition.to_lowercase().replace('.', "_").contains("doudou_backfill");
-            (!self.ignores_mentions && !is_aware && fires(&name, &definition, column))
+            (!self.settings.ignores_mentions && !is_aware && fires(&name, &definition, column))
                 .then(|| format!("the trigger `{name}`"))
         });
         Ok(fired.collect())
@@ -31,8 +31,8 @@ impl Release {
 
     /// Whether the account can't see the table's triggers, and no later check makes up for that.
     pub(crate) async fn may_miss_triggers(&self, connection: &mut Connection, table: &str) -> bool {
-        !self.ignores_mentions
-            && !self.is_review
+        !self.settings.ignores_mentions
+            && !self.settings.is_review
             && visibility::hides_triggers(connection, table).await
     }
 }

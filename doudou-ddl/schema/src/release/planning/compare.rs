@@ -15,7 +15,7 @@ use crate::release::model::finding::Finding;
 use crate::release::model::usage::without_history;
 use crate::release::model::version::Version;
 use crate::release::records::store::Records;
-use crate::release::{Release, Role, Survey, checks};
+use crate::release::{Release, Role, Settings, Survey, checks};
 
 /// The prediction of a migration.
 #[derive(Debug)]
@@ -91,9 +91,13 @@ pub fn compare_with(
             bridge.note(table, "change the storage".to_owned(), Verdict::Now).costs(cost::MAY_COPY);
         }
     }
-    let mut release = Release::new(Vec::new(), Options::default(), Role::Recorded, version);
-    release.has_edition = edition.is_some();
-    release.numbered_enums = edition.cloned().unwrap_or_default();
+    let settings = Settings {
+        has_edition: edition.is_some(),
+        numbered_enums: edition.cloned().unwrap_or_default(),
+        ..Settings::default()
+    };
+    let release = Release::new(Vec::new(), Options::default(), Role::Recorded, version)
+        .with_settings(settings);
     let survey = Survey { facts, bridge, has_started: false };
     let findings = checks::predict(&release, &survey);
     Comparison { differences: survey.bridge.differences, findings }

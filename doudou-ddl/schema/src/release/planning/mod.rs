@@ -73,7 +73,7 @@ impl Release {
         loop {
             let mut pass = Pass::new(self.survey(connection).await?, allow);
             checks::run(Phase::Survey, self, connection, &mut pass, &[]).await?;
-            if pass.is_refused() || self.mode == Mode::Off {
+            if pass.is_refused() || self.settings.mode == Mode::Off {
                 return Ok(pass);
             }
 
@@ -171,16 +171,11 @@ impl Release {
         }
         // If an index has the name of a column, then with the edition `book.isbn` means only the
         // column. The index must be named as `book.index:isbn`.
-        let needs_kind = change.has_namesake && self.has_edition;
+        let needs_kind = change.has_namesake && self.settings.has_edition;
         !needs_kind && self.names_drop(naming, table, &part_without_kind)
     }
 
-    /// Whether `allowed_drops` has a [path](Self::is_path).
-    pub(crate) fn names_drop(&self, naming: &Naming, table: &TableKey, part: &str) -> bool {
-        self.allowed_drops.iter().any(|given| self.is_path(naming, given, table, part))
-    }
-
-    /// Returns the names in [`Self::allowed_drops`] that concern nothing in this pass or after it.
+    /// Returns the names in [`allowed_drops`](super::Settings::allowed_drops) that concern nothing in this pass or after it.
     #[must_use]
     pub fn idle_drops(&self, pass: &Pass, later: &[(String, Change)]) -> Vec<&str> {
         // A pass with refusals may have no plan, so all names would seem to be unused.
@@ -196,7 +191,7 @@ impl Release {
         }
 
         let mut idle = Vec::new();
-        for given in &self.allowed_drops {
+        for given in &self.settings.allowed_drops {
             let is_changed =
                 changed.iter().any(|(table, part)| self.is_path(naming, given, table, part));
             if !is_changed && !self.concerns_waiting_table(&pass.survey, given) {
@@ -218,20 +213,6 @@ impl Release {
                 [given, before_last_dot].iter().any(|name| self.is_path(naming, name, &table, ""));
             is_named && difference.verdict != Verdict::Now
         })
-    }
-
-    /// Whether a user's text names `table`, with or without the prefix, followed by `part`, such as
-    /// `.price`. An empty part stands for the whole table.
-    pub(crate) fn is_path(
-        &self,
-        naming: &Naming,
-        given: &str,
-        table: &TableKey,
-        part: &str,
-    ) -> bool {
-        given
-            .strip_suffix(part)
-            .is_some_and(|name| naming.is_meant(name, &self.options.prefix, table))
     }
 
     /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the

@@ -107,7 +107,7 @@ impl Release {
             next_name.unwrap_or(&changed_table.stored.name),
         )
         .await?;
-        found.retain(|object| !(self.ignores_mentions && object.is_code()));
+        found.retain(|object| !(self.settings.ignores_mentions && object.is_code()));
         Ok(found)
     }
 
@@ -125,7 +125,7 @@ impl Release {
         let Some(planned) = changed_table
             .planned
             .as_ref()
-            .filter(|_| change.sign() != Sign::Add && !self.ignores_mentions)
+            .filter(|_| change.sign() != Sign::Add && !self.settings.ignores_mentions)
         else {
             return Ok(titles);
         };

@@ -53,14 +53,14 @@ pub(crate) async fn review(
         .chain(&survey.facts.actual)
         .map(|table| (naming.of(table), table))
         .collect();
-    let has_records = survey.facts.records.has_versions || release.begins_records;
+    let has_records = survey.facts.records.has_versions || release.settings.begins_records;
     for changed_table in dropping {
         let all: Vec<_> = changed_table.changes(plan).cloned().collect();
         let Some(planned) = &changed_table.planned else { continue };
         let actual = existing.get(&changed_table.key).copied().cloned().unwrap_or_default();
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
-        let has_edition = release.has_edition;
+        let has_edition = release.settings.has_edition;
 
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         let keeps_all_rules = only_ends_renames(survey, actual, planned);

@@ -26,14 +26,15 @@ impl Release {
     }
 
     /// Returns the changes that would wait for a version or be refused, were it not for
-    /// [`ignores_versions`](Self::ignores_versions).
+    /// [`ignores_versions`](crate::release::Settings::ignores_versions).
     #[must_use]
     pub fn overridden(&self, survey: &Survey) -> Vec<Difference> {
-        if !self.ignores_versions {
+        if !self.settings.ignores_versions {
             return Vec::new();
         }
 
-        let waiting_release = Self { ignores_versions: false, ..self.clone() };
+        let mut waiting_release = self.clone();
+        waiting_release.settings.ignores_versions = false;
         let mut differences = waiting_release.decide(&survey.facts).differences;
         // Only a verdict that other versions have caused has their ids.
         differences.retain(|difference| !difference.verdict.ids().is_empty());
@@ -57,7 +58,7 @@ impl Release {
         let mut running = Vec::new();
         let mut readers = Vec::new();
         for version in records.versions.iter().chain(&assumed) {
-            let is_ignored = self.ignores_versions && !version.is_reader();
+            let is_ignored = self.settings.ignores_versions && !version.is_reader();
             if version.id == self.version.id || is_ignored {
                 continue;
             }
@@ -80,7 +81,7 @@ impl Release {
             role: self.role,
             prunes: self.drops_tables(),
             restarted,
-            finishes_renames: self.finishes_renames,
+            finishes_renames: self.finishes_renames(),
             running,
             readers,
             previous: last_seen.into_iter().chain(last_recorded).collect(),
@@ -93,7 +94,7 @@ impl Release {
             late: &self.learned.late,
             filled: &self.learned.filled,
             kept: &self.kept_columns,
-            has_edition: self.has_edition,
+            has_edition: self.settings.has_edition,
             is_external: &|table| self.is_external(&facts.naming, table),
         });
         self.leave_external(facts, &mut bridge);

@@ -4,34 +4,20 @@
 //! are left out of the plan, and each difference is resolved by changing the struct.
 
 use crate::Program;
-use crate::naming::{Naming, TableKey};
 use crate::release::bridge::Bridge;
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
-use crate::release::model::usage::former_names;
 use crate::release::{Release, Survey};
 
 const MISSING: &str = "another program owns the table, so run that program's migration, or take the \
     table over: remove it from `external-tables` in Cargo.toml";
 
 impl Release {
-    /// Whether another program owns a table, also one that its struct would rename.
-    #[must_use]
-    pub fn is_external(&self, naming: &Naming, table: &TableKey) -> bool {
-        if self.external_tables.is_empty() {
-            return false;
-        }
-        let mut names = vec![table.as_str().to_owned()];
-        if let Some(own) = naming.find(&self.tables, table) {
-            names.extend(former_names(own).chain([own.full_name().to_string()]));
-        }
-        names.iter().any(|name| naming.is_listed(&self.external_tables, &self.options.prefix, name))
-    }
-
     /// Returns this sync as if it owned the external tables, to find all their differences.
     #[must_use]
     pub fn as_owner(&self, survey: &Survey) -> Self {
-        let mut owner = Self { external_tables: Vec::new(), ..self.clone() };
+        let mut owner = self.clone();
+        owner.settings.external_tables.clear();
         // The fields keep the types that they have taken from those tables.
         for (own, fitted) in owner.tables.iter_mut().zip(&survey.facts.wanted) {
             for (field, fitted) in own.columns.iter_mut().zip(&fitted.columns) {
@@ -55,7 +41,7 @@ impl Release {
     }
 
     pub(crate) fn leave_external(&self, facts: &Facts, bridge: &mut Bridge) {
-        if self.external_tables.is_empty() {
+        if self.settings.external_tables.is_empty() {
             return;
         }
         let naming = &facts.naming;

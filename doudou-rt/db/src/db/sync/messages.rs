@@ -197,7 +197,7 @@ pub(super) fn review(
 ) -> Result<()> {
     pass.remarks().for_each(|finding| finding.report(&mut Log));
     let differences = pass.survey.differences();
-    if release.mode == Mode::Apply || pass.has_refusals() {
+    if release.settings().mode == Mode::Apply || pass.has_refusals() {
         refuse(pass, options)?;
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));

@@ -19,8 +19,8 @@ use std::time::Duration;
 use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions, Waits};
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Pass, Release, Role, Survey,
-    Verdict, Version, protection,
+    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Pass, Release, Role, Settings,
+    Survey, Verdict, Version, protection,
 };
 use doudou_schema::{Connection, Fill};
 
@@ -116,10 +116,10 @@ impl Sync {
     /// something turns the sync into a mere check.
     fn review(&mut self, pass: &Pass, options: &Options) -> Result<()> {
         if let Some(conflict) = options.conflict.as_deref()
-            && self.release.mode == Mode::Apply
+            && self.release.settings().mode == Mode::Apply
             && pass.plan.drops_or_renames()
         {
-            self.release.mode = Mode::Check;
+            self.release.only_check();
             self.restraint = Some(Restraint::Conflict(conflict.to_owned()));
         }
         messages::review(pass, &self.release, self.restraint.as_ref(), options)
@@ -191,13 +191,8 @@ impl Db {
             Role::Unrecorded
         };
         let version = new_version(names.unwrap_or_default(), role, &declared, options);
-        let numbered_enums = numbered_enums(tables, &declared);
 
-        let mut release = Release::new(declared, plan_options, role, version);
-        release.has_edition = tables.has_edition();
-        release.numbered_enums = numbered_enums;
-        release.replicas = options.backfill_replicas.clone();
-        release.mode = match options.sync {
+        let mode = match options.sync {
             // The changes of a release are safe for the running version, so it applies them by
             // default.
             _ if is_release && options.is_sync_unset => Mode::Apply,
@@ -205,21 +200,27 @@ impl Db {
             SyncMode::Check => Mode::Check,
             SyncMode::Off => Mode::Off,
         };
-        release.blocking_rows =
-            if role == Role::Recorded { Some(options.blocking_rows) } else { None };
-
         // Finishing a rename drops the old name, which must not happen in the wrong database.
-        if options.conflict.is_some() {
-            release.finishes_renames = false;
+        let finishes_renames = if options.conflict.is_some() {
+            Some(false)
         } else if options.finish_renames {
-            release.finishes_renames = true;
-        }
-
+            Some(true)
+        } else {
+            None
+        };
         // In the database of a test, all tables are the program's own.
-        if !options.is_scratch {
-            release.external_tables =
-                tables.external_patterns.iter().map(|&pattern| pattern.to_owned()).collect();
-        }
+        let external_patterns = if options.is_scratch { &[] } else { tables.external_patterns };
+        let settings = Settings {
+            mode,
+            finishes_renames,
+            blocking_rows: if role == Role::Recorded { Some(options.blocking_rows) } else { None },
+            replicas: options.backfill_replicas.clone(),
+            external_tables: external_patterns.iter().map(|&pattern| pattern.to_owned()).collect(),
+            has_edition: tables.has_edition(),
+            numbered_enums: numbered_enums(tables, &declared),
+            ..Settings::default()
+        };
+        let release = Release::new(declared, plan_options, role, version).with_settings(settings);
 
         Sync {
             tables,
@@ -247,7 +248,7 @@ impl Db {
         }
 
         // There is nothing to compare or to record. Placement, policies and views are still checked.
-        if sync.release.mode == Mode::Off && !sync.release.is_recorded() {
+        if sync.release.settings().mode == Mode::Off && !sync.release.is_recorded() {
             if options.tenant_role.is_some() || self.is_distributed() {
                 let mut connection = self.admin().await?;
                 self.check_placement(&mut connection, sync.release.tables()).await?;
@@ -314,11 +315,12 @@ impl Db {
                 sync.release.yield_to_production(&mut connection).await.map_err(failed)?;
             production_version.map(Restraint::Production)
         };
-        sync.release.steps = steps.iter().map(|step| step.key.clone()).collect();
+        sync.release.set_steps(steps.iter().map(|step| step.key.clone()).collect());
 
-        if sync.release.mode != Mode::Off {
+        if sync.release.settings().mode != Mode::Off {
             // doudou's own tables come first, because a step may store a job.
-            own_tables::sync(&mut connection, sync.tables, options, sync.release.mode).await?;
+            own_tables::sync(&mut connection, sync.tables, options, sync.release.settings().mode)
+                .await?;
 
             let mut foreign =
                 connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
@@ -373,7 +375,7 @@ impl Db {
         let mut owned_tables = all_tables.to_vec();
         let naming = connection.naming();
         owned_tables.retain(|table| !sync.release.is_external(&naming, &naming.of(table)));
-        let creates_policies = sync.release.mode == Mode::Apply;
+        let creates_policies = sync.release.settings().mode == Mode::Apply;
         admin.limit_role(connection, &owned_tables, role, creates_policies).await?;
         if owned_tables.len() == all_tables.len() {
             return Ok(());
@@ -407,7 +409,7 @@ impl Db {
             let mut pass = prepared.map_err(failed)?;
             sync.review(&pass, options)?;
             sync.retain_pending_steps(&mut steps, &pass.survey, migration_lock)?;
-            let applies = sync.release.mode == Mode::Apply;
+            let applies = sync.release.settings().mode == Mode::Apply;
 
             // Only the first survey shows the columns as they are before any change.
             let mut validate_now = Vec::new();
@@ -500,7 +502,7 @@ impl Db {
         let Some((connection, survey)) = self.survey_again(sync).await else { return Err(error) };
 
         let can_restart = survey.suits_restart()
-            && sync.release.steps.iter().all(|step| survey.has_finished(step));
+            && sync.release.steps().iter().all(|step| survey.has_finished(step));
         if !can_restart {
             return Err(error);
         }

@@ -49,8 +49,10 @@ pub fn misplaced<T: Display + PartialEq>(
     written: impl Display,
     target: &T,
 ) -> Option<String> {
-    (!spec.targets.contains(target))
-        .then(|| format!("`{written}` belongs on {}, not on {target}", targets(spec, " or ")))
+    if spec.targets.contains(target) {
+        return None;
+    }
+    Some(format!("`{written}` belongs on {}, not on {target}", targets(spec, " or ")))
 }
 
 /// Returns the attribute of `target` that `name` probably misspells.

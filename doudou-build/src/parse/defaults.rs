@@ -26,9 +26,10 @@ pub(super) fn of_item(item: &Item) -> DefaultImpl {
             let default = item.variants.iter().find(|variant| {
                 variant.attrs.iter().any(|attribute| attribute.path().is_ident("default"))
             });
-            default.map_or(DefaultImpl::Unknown, |default| {
-                DefaultImpl::Variant(default.ident.to_string())
-            })
+            match default {
+                Some(variant) => DefaultImpl::Variant(variant.ident.to_string()),
+                None => DefaultImpl::Unknown,
+            }
         }
         _ => DefaultImpl::Unknown,
     }
@@ -50,18 +51,24 @@ impl Types<'_> {
     /// Returns the body of a function of the current type, if it is a single expression in `module`.
     pub(super) fn associated_body(&self, module: ModuleId, name: &str) -> Option<Expr> {
         let owner = &self.origins[self.current?.0].name;
-        let blocks = self.modules.items(module).iter().filter_map(|item| match &**item {
-            Item::Impl(block) if matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.last().is_some_and(|last| last.ident == owner)) => Some(block),
-            _ => None,
-        });
         // serde calls the trait's `default`, and `Self::new` is inherent.
-        let blocks = blocks.filter(|block| block.trait_.is_some() == (name == "default"));
-        blocks.flat_map(|block| &block.items).find_map(|item| match item {
-            syn::ImplItem::Fn(function) if function.sig.ident == name => {
-                only_expression(&function.block)
+        let is_trait_function = name == "default";
+
+        for item in self.modules.items(module) {
+            let Item::Impl(block) = &**item else { continue };
+            if !is_impl_for(block, owner) || block.trait_.is_some() != is_trait_function {
+                continue;
             }
-            _ => None,
-        })
+            for member in &block.items {
+                if let syn::ImplItem::Fn(function) = member
+                    && function.sig.ident == name
+                    && let Some(body) = only_expression(&function.block)
+                {
+                    return Some(body);
+                }
+            }
+        }
+        None
     }
 
     /// Returns the expression for a field in a struct literal, or in the one that `Self::new()` returns.
@@ -73,10 +80,12 @@ impl Types<'_> {
             body = self.associated_body(module, "new")?;
         }
         let Expr::Struct(literal) = body else { return None };
-        let is_named = |field: &syn::FieldValue| matches!(&field.member, syn::Member::Named(own) if ident_text(own) == name);
-        // An attribute may be a `cfg`.
-        let field = literal.fields.into_iter().find(is_named)?;
-        field.attrs.is_empty().then_some(field.expr)
+        let field = literal.fields.into_iter().find(|field| match &field.member {
+            syn::Member::Named(ident) => ident_text(ident) == name,
+            syn::Member::Unnamed(_) => false,
+        })?;
+        // An attribute may be a `cfg`, which could disable this value.
+        if field.attrs.is_empty() { Some(field.expr) } else { None }
     }
 
     /// Evaluates a literal, or a constant defined as a literal.
@@ -194,12 +203,7 @@ impl Types<'_> {
             };
         }
         match expression {
-            Expr::MethodCall(call)
-                if call.args.is_empty()
-                    && ["into", "to_owned", "to_string"].iter().any(|name| call.method == name)
-                    // `Ulid::new().to_string()` isn't `String::new()`.
-                    && !matches!(&*call.receiver, Expr::Call(made) if made.args.is_empty()) =>
-            {
+            Expr::MethodCall(call) if is_conversion(call) => {
                 self.evaluate(module, &call.receiver, ty, budget)
             }
             Expr::Call(call)
@@ -207,16 +211,13 @@ impl Types<'_> {
             {
                 self.evaluate(module, &call.args[0], ty, budget)
             }
-            Expr::Call(call) if call.args.is_empty() => match &*call.func {
-                Expr::Path(path)
-                    if path.path.segments.last().is_some_and(|last| {
-                        last.ident == "default" || (last.ident == "new" && !is_named(ty))
-                    }) =>
-                {
+            Expr::Call(call) if call.args.is_empty() => {
+                if is_default_constructor(&call.func, ty) {
                     self.default_of(ty, budget)
+                } else {
+                    None
                 }
-                _ => None,
-            },
+            }
             Expr::Macro(macro_) if macro_.mac.path.is_ident("vec") => {
                 let Type::List(item, None) = ty else { return None };
                 let items = macro_
@@ -234,10 +235,34 @@ impl Types<'_> {
             }
             _ => {
                 let value = self.constant(module, expression)?;
-                fits(&value, ty).then_some(value)
+                if fits(&value, ty) { Some(value) } else { None }
             }
         }
     }
+}
+
+/// Whether an `impl` block is for a type with this name, under any path.
+fn is_impl_for(block: &syn::ItemImpl, type_name: &str) -> bool {
+    let syn::Type::Path(ty) = &*block.self_ty else { return false };
+    ty.path.segments.last().is_some_and(|last| last.ident == type_name)
+}
+
+/// Whether a call, such as `"a".into()`, only converts its receiver to the field's type.
+fn is_conversion(call: &syn::ExprMethodCall) -> bool {
+    let converts = call.args.is_empty()
+        && ["into", "to_owned", "to_string"].iter().any(|name| call.method == name);
+    // The receiver would be evaluated as the field's type, but `Ulid::new().to_string()` isn't
+    // `String::new()`.
+    let follows_constructor = matches!(&*call.receiver, Expr::Call(inner) if inner.args.is_empty());
+    converts && !follows_constructor
+}
+
+/// Whether a function without arguments returns the `Default` of `ty`. That is assumed of any
+/// `default`, and of `new` unless the user has declared the type.
+fn is_default_constructor(function: &Expr, ty: &Type) -> bool {
+    let Expr::Path(path) = function else { return false };
+    let Some(last) = path.path.segments.last() else { return false };
+    last.ident == "default" || (last.ident == "new" && !is_named(ty))
 }
 
 fn only_expression(block: &syn::Block) -> Option<Expr> {

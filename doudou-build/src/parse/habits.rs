@@ -1,5 +1,6 @@
 //! The habits of other frameworks, with their cures. Diagnostics and the manual both use this table.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use quote::ToTokens;
@@ -20,6 +21,13 @@ pub(super) struct Habit {
 
 /// The first words of the crates whose types the table names.
 const CRATES: &str = "actix anyhow axum color doudou eyre futures http hyper maud prost redis reqwest sea sqlx tokio tonic tower utoipa";
+
+/// The names that reveal a habit anywhere in a type. If several occur, the first in this list wins.
+const REVEALING_NAMES: &str = "Authorization CookieJar PrivateCookieJar SignedCookieJar StatusCode \
+    HeaderMap IntoResponse Responder Stream Executor PgExecutor MySqlExecutor SqliteExecutor \
+    Acquire IntoRequest Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection \
+    SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection \
+    QueryRejection PathRejection FormRejection Redirect";
 
 /// The habits under their headings in the manual.
 #[rustfmt::skip]
@@ -294,7 +302,7 @@ const HABITS: &[(&str, &[Habit])] = &[
 impl Habit {
     pub(super) fn find(name: &str) -> Option<&'static Self> {
         let mut all = HABITS.iter().flat_map(|(_, habits)| *habits);
-        all.find(|habit| habit.names.split_whitespace().any(|own| own == name))
+        all.find(|habit| habit.names.split_whitespace().any(|listed| listed == name))
     }
 
     /// Returns a habit that the table is known to have.
@@ -306,28 +314,27 @@ impl Habit {
     pub(super) fn of_path(path: &str) -> Option<&'static Self> {
         let family = path.split([':', '_']).next()?;
         let (_, name) = path.rsplit_once("::")?;
-        CRATES.split(' ').find(|known| *known == family || path.starts_with("serde_qs::"))?;
+        let is_known_crate =
+            CRATES.split(' ').any(|known| known == family) || path.starts_with("serde_qs::");
+        if !is_known_crate {
+            return None;
+        }
         Self::find(&format!("{family}::{name}")).or_else(|| Self::find(name))
     }
 
     /// Returns the habit that a tuple, a reference or a trait in a signature reveals.
     pub(super) fn of_syntax(ty: &syn::Type) -> Option<&'static Self> {
         let words = super::inspect::words(ty);
-        let has = |names: &str| names.split(' ').any(|name| words.contains(name));
-        if let syn::Type::Tuple(tuple) = ty
-            && (has("HeaderMap HeaderName AppendHeaders TypedHeader Bytes Body")
-                || has("Vec") && has("u8")
-                || tuple.elems.iter().any(|part| matches!(part, syn::Type::Array(pairs) if matches!(*pairs.elem, syn::Type::Tuple(_)))))
-        {
-            return Self::find("+headers");
+        if let syn::Type::Tuple(tuple) = ty {
+            if has_raw_headers_or_body(tuple, &words) {
+                return Self::find("+headers");
+            }
+            if is_status_with_body(tuple, &words) {
+                return Self::find("StatusCode");
+            }
         }
-        if matches!(ty, syn::Type::Tuple(tuple) if tuple.elems.first().is_some_and(|first| super::inspect::words(first).contains("u16")))
-            && words.iter().any(|word| word.starts_with(char::is_uppercase))
-        {
-            return Self::find("StatusCode");
-        }
-        let telling = "Authorization CookieJar PrivateCookieJar SignedCookieJar StatusCode HeaderMap IntoResponse Responder Stream Executor PgExecutor MySqlExecutor SqliteExecutor Acquire IntoRequest Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection PathRejection FormRejection Redirect";
-        telling.split(' ').find(|name| words.contains(*name)).and_then(Self::find)
+        let name = REVEALING_NAMES.split(' ').find(|name| words.contains(*name))?;
+        Self::find(name)
     }
 
     /// Returns the habit of a key in an attribute of utoipa or validator.
@@ -345,6 +352,26 @@ impl Habit {
     pub(super) fn finding(&self, tokens: &impl ToTokens, name: impl Display) -> Finding {
         Finding::over(tokens, format!("`{name}` {}", self.problem), "").with_help(self.cure)
     }
+}
+
+/// Whether a tuple holds raw headers or bytes. `words` are the identifiers in it.
+fn has_raw_headers_or_body(tuple: &syn::TypeTuple, words: &BTreeSet<String>) -> bool {
+    let raw_types = ["HeaderMap", "HeaderName", "AppendHeaders", "TypedHeader", "Bytes", "Body"];
+    let has_raw_type = raw_types.iter().any(|name| words.contains(*name));
+    let has_byte_vector = words.contains("Vec") && words.contains("u8");
+    // axum takes an array of pairs, `[(name, value); N]`, for headers.
+    let has_header_array = tuple.elems.iter().any(|element| match element {
+        syn::Type::Array(array) => matches!(*array.elem, syn::Type::Tuple(_)),
+        _ => false,
+    });
+    has_raw_type || has_byte_vector || has_header_array
+}
+
+/// Whether a tuple looks like `(u16, User)`. `words` are the identifiers in it.
+fn is_status_with_body(tuple: &syn::TypeTuple, words: &BTreeSet<String>) -> bool {
+    let Some(first) = tuple.elems.first() else { return false };
+    let has_named_type = words.iter().any(|word| word.starts_with(char::is_uppercase));
+    super::inspect::words(first).contains("u16") && has_named_type
 }
 
 /// Returns the status that the name of an error suggests, in any letter case.
@@ -366,10 +393,9 @@ pub(super) fn status_of(name: &str) -> Option<u16> {
         (504, "gatewaytimeout deadlineexceeded"),
     ];
     let name = name.replace('_', "").to_lowercase();
-    NAMES
-        .iter()
-        .find(|(_, parts)| parts.split(' ').any(|part| name.contains(part)))
-        .map(|entry| entry.0)
+    let (status, _) =
+        NAMES.iter().find(|(_, parts)| parts.split(' ').any(|part| name.contains(part)))?;
+    Some(*status)
 }
 
 #[cfg(test)]

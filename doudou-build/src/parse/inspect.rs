@@ -32,6 +32,11 @@ pub fn docs<'a>(attributes: impl IntoIterator<Item = &'a Attribute>) -> String {
             text => lines.push(text),
         }
     }
+    join_without_indentation(&lines)
+}
+
+/// Joins lines without their common indentation and without trailing white space.
+fn join_without_indentation(lines: &[String]) -> String {
     let indent = |line: &String| line.len() - line.trim_start().len();
     let shared = lines.iter().filter(|line| !line.trim().is_empty()).map(indent).min().unwrap_or(0);
     let lines = lines.iter().map(|line| line.get(shared..).unwrap_or_default().trim_end());
@@ -42,23 +47,42 @@ pub fn docs<'a>(attributes: impl IntoIterator<Item = &'a Attribute>) -> String {
 fn block_lines(text: &str) -> Vec<String> {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.pop_if(|last| last.trim().chars().all(|character| character == '*'));
-    let margin_of = |line: &str| line.find('*').filter(|at| line[..*at].trim().is_empty());
-    let mut margins =
-        lines.iter().skip(1).filter(|line| !line.trim().is_empty()).map(|line| margin_of(line));
-    let margin = margins.next().flatten().filter(|first| margins.all(|at| at == Some(*first)));
-    let text_of = |line: &str| match margin.filter(|_| margin_of(line) == margin) {
-        Some(at) if line[at + 1..].chars().take(1).all(|next| " *".contains(next)) => {
-            line[at + 1..].to_owned()
-        }
-        _ => line.to_owned(),
-    };
-    lines.into_iter().skip_while(|line| line.is_empty()).map(text_of).collect()
+    let margin = common_star_column(&lines);
+
+    let lines = lines.into_iter().skip_while(|line| line.is_empty());
+    lines.map(|line| without_margin(line, margin).to_owned()).collect()
+}
+
+/// Returns the column of the star with which each line of a block comment starts. Blank lines don't
+/// count, nor does the first line, which follows the `/**`.
+fn common_star_column(lines: &[&str]) -> Option<usize> {
+    let mut lines = lines.iter().skip(1).filter(|line| !line.trim().is_empty());
+    let column = star_column(lines.next()?)?;
+    if lines.all(|line| star_column(line) == Some(column)) { Some(column) } else { None }
+}
+
+/// Returns the offset of a `*` that only white space precedes.
+fn star_column(line: &str) -> Option<usize> {
+    let column = line.find('*')?;
+    if line[..column].trim().is_empty() { Some(column) } else { None }
+}
+
+/// Removes the indentation and the star of a line whose star is in the column `margin`. A star that
+/// text follows directly, as in `*word*`, stays.
+fn without_margin(line: &str, margin: Option<usize>) -> &str {
+    let Some(column) = margin else { return line };
+    if star_column(line) != Some(column) {
+        return line;
+    }
+    let rest = &line[column + 1..];
+    if rest.is_empty() || rest.starts_with([' ', '*']) { rest } else { line }
 }
 
 /// Lists the attribute macros that run before a type's derives, and so may change their input.
 pub(super) fn attribute_macros(attributes: &[Attribute]) -> impl Iterator<Item = &Attribute> {
-    let first = attributes.iter().position(|attribute| attribute.path().is_ident("derive"));
-    attributes[..first.unwrap_or(0)].iter().filter(|attribute| {
+    let first_derive = attributes.iter().position(|attribute| attribute.path().is_ident("derive"));
+    let before_derives = &attributes[..first_derive.unwrap_or(0)];
+    before_derives.iter().filter(|attribute| {
         let name = last_name(attribute.path());
         !name.starts_with("serde") && READ_ATTRIBUTES.split(' ').all(|known| known != name)
     })
@@ -121,14 +145,18 @@ pub(super) fn has(attrs: &[Attribute], name: &str) -> bool {
 pub(super) fn is_reply(item: &Item) -> bool {
     match item {
         Item::Struct(item) => item.fields.iter().any(|field| {
-            has(&field.attrs, "header") || item.fields.len() == 1 && has(&field.attrs, "body")
+            has(&field.attrs, "header") || (item.fields.len() == 1 && has(&field.attrs, "body"))
         }),
-        // An error enum has `#[status]` too, and may also be used as a JSON value.
         Item::Enum(item) => {
+            if !item.variants.iter().any(|variant| has(&variant.attrs, "status")) {
+                return false;
+            }
+            // An error enum has `#[status]` too, and may also be used as a JSON value.
             let has_derive = |name| derives(&item.attrs).any(|derive| derive == name);
-            item.variants.iter().any(|variant| has(&variant.attrs, "status"))
-                && !has_derive("Problem")
-                && (has_derive("Schema") || !has_derive("Serialize") && !has_derive("Deserialize"))
+            if has_derive("Problem") {
+                return false;
+            }
+            has_derive("Schema") || !(has_derive("Serialize") || has_derive("Deserialize"))
         }
         _ => false,
     }

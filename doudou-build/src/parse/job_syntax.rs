@@ -6,7 +6,7 @@ use proc_macro2::TokenStream;
 use syn::meta::ParseNestedMeta;
 use syn::parse::{ParseStream, Parser as _};
 use syn::{
-    Attribute, Error, FnArg, Ident, ItemTrait, LitInt, LitStr, Pat, ReceiverKind, Result,
+    Attribute, Error, FnArg, Ident, ItemTrait, LitInt, LitStr, Pat, PatType, ReceiverKind, Result,
     ReturnType, Token, TraitItem, TraitItemFn, Type,
 };
 
@@ -63,6 +63,7 @@ impl JobSyntax<'_> {
         })
     }
 
+    /// Returns an error if `on_failure` names a job that can't run after this one.
     fn mistake_in_hook(&self, jobs: &[Self]) -> Option<Error> {
         let name = self.on_failure.as_ref()?;
         let message = match self.hook(jobs) {
@@ -71,7 +72,7 @@ impl JobSyntax<'_> {
                 format!("`{name}` runs after a failure, so it can't have `on_failure` itself")
             }
             Some(hook) => {
-                let is_extra = |wanted: &&Ident| self.arguments().all(|own| own != *wanted);
+                let is_extra = |wanted: &&Ident| self.arguments().all(|given| given != *wanted);
                 let extra = hook.arguments().find(is_extra)?;
                 format!(
                     "`{name}` gets the arguments of this job, which has no `{extra}`\nhelp: \
@@ -124,13 +125,14 @@ pub fn is_job_attribute(attribute: &Attribute) -> bool {
 pub fn jobs_name(arguments: TokenStream) -> Result<Option<String>> {
     let mut name = None;
     let parser = syn::meta::parser(|meta| {
-        if meta.path.is_ident("name") {
-            read_name(&meta).map(|read| name = Some(read))
-        } else {
-            Err(meta.error("`#[jobs]` takes only `name = \"…\"`"))
+        if !meta.path.is_ident("name") {
+            return Err(meta.error("`#[jobs]` takes only `name = \"…\"`"));
         }
+        name = Some(read_name(&meta)?);
+        Ok(())
     });
-    parser.parse2(arguments).map(|()| name)
+    parser.parse2(arguments)?;
+    Ok(name)
 }
 
 /// Returns the valid methods of a trait, and the errors in all others.
@@ -159,6 +161,49 @@ pub fn read_jobs(item: &ItemTrait) -> (Vec<JobSyntax<'_>>, Vec<Error>) {
 
 fn read_job(function: &TraitItemFn) -> Result<JobSyntax<'_>> {
     let sig = &function.sig;
+    check_signature(sig)?;
+    let mut params = Vec::new();
+    for input in &sig.inputs {
+        if let FnArg::Typed(param) = input {
+            params.push(read_param(param)?);
+        }
+    }
+
+    let mut job = JobSyntax {
+        function: Declared(function),
+        name: ident_text(&sig.ident),
+        params,
+        counts: Vec::new(),
+        durations: Vec::new(),
+        schedule: None,
+        on_failure: None,
+    };
+    for attribute in function.attrs.iter().filter(|attribute| is_job_attribute(attribute)) {
+        if attribute.path().is_ident("job") {
+            attribute.parse_nested_meta(|meta| read_option(&meta, &mut job))?;
+            continue;
+        }
+        let schedule = attribute.parse_args_with(read_schedule)?;
+        if job.schedule.is_some() {
+            let message = "a job can have only one schedule\nhelp: declare a second method";
+            return Err(Error::new_spanned(attribute, message));
+        }
+        job.schedule = Some(schedule);
+    }
+
+    if job.schedule.is_some()
+        && let Some(name) = job.arguments().next()
+    {
+        let message = format!(
+            "a schedule has no value for `{name}`\nhelp: a scheduled job can take only a `Db` \
+             and an `Attempt`"
+        );
+        return Err(Error::new_spanned(name, message));
+    }
+    Ok(job)
+}
+
+fn check_signature(sig: &syn::Signature) -> Result<()> {
     let takes_self = sig.receiver().is_some_and(|receiver| {
         matches!(&receiver.kind, ReceiverKind::Reference(_, _, mutable) if mutable.is_none())
     });
@@ -171,62 +216,47 @@ fn read_job(function: &TraitItemFn) -> Result<JobSyntax<'_>> {
         );
         return Err(Error::new_spanned(&sig.ident, message));
     }
-    let mut job = JobSyntax {
-        function: Declared(function),
-        name: ident_text(&sig.ident),
-        params: sig.inputs.iter().filter_map(read_param).collect::<Result<_>>()?,
-        counts: Vec::new(),
-        durations: Vec::new(),
-        schedule: None,
-        on_failure: None,
-    };
-    for attribute in function.attrs.iter().filter(|attribute| is_job_attribute(attribute)) {
-        if attribute.path().is_ident("job") {
-            attribute.parse_nested_meta(|meta| read_option(&meta, &mut job))?;
-        } else if job.schedule.replace(attribute.parse_args_with(read_schedule)?).is_some() {
-            let message = "a job can have only one schedule\nhelp: declare a second method";
-            return Err(Error::new_spanned(attribute, message));
-        }
-    }
-    for param in &job.params {
-        if let (JobParam::Argument(name, _), Some(_)) = (param, &job.schedule) {
-            let message = format!(
-                "a schedule has no value for `{name}`\nhelp: a scheduled job can take only a `Db` \
-                 and an `Attempt`"
-            );
-            return Err(Error::new_spanned(name, message));
-        }
-    }
-    Ok(job)
+    Ok(())
 }
 
-fn read_param(input: &FnArg) -> Option<Result<JobParam<'_>>> {
-    let FnArg::Typed(param) = input else { return None };
+fn read_param(param: &PatType) -> Result<JobParam<'_>> {
+    let error = |message: &str| Error::new_spanned(param, message);
+    if param.attrs.iter().any(|attribute| !attribute.path().is_ident("allow")) {
+        return Err(error("a parameter of a job takes no attributes"));
+    }
+
     let mut ty = &*param.ty;
     while let Type::Group(group) = ty {
         ty = &group.elem;
     }
-    let is = |name: &str| {
-        let Type::Path(named) = ty else { return false };
-        named.path.segments.last().is_some_and(|segment| segment.ident == name)
-    };
-    let refuse = |message| Err(Error::new_spanned(param, message));
-    Some(match (&*param.pat, ty) {
-        _ if param.attrs.iter().any(|attribute| !attribute.path().is_ident("allow")) => {
-            refuse("a parameter of a job takes no attributes")
-        }
-        _ if is("Db") => Ok(JobParam::Db),
-        _ if is("Attempt") => Ok(JobParam::Attempt),
-        _ if is("Context") => refuse(
+    if is_named(ty, "Db") {
+        return Ok(JobParam::Db);
+    }
+    if is_named(ty, "Attempt") {
+        return Ok(JobParam::Attempt);
+    }
+    if is_named(ty, "Context") {
+        return Err(error(
             "a job has no request\nhelp: take a `jobs::Attempt`, which has the request's id and trace",
-        ),
-        (_, Type::Reference(_) | Type::ImplTrait(_)) => refuse(
+        ));
+    }
+    if matches!(ty, Type::Reference(_) | Type::ImplTrait(_)) {
+        return Err(error(
             "a job owns its parameters\nhelp: take `String` for `&str`, `Vec<T>` for `&[T]`, and \
              `Db` for `&Db`",
-        ),
-        (Pat::Ident(pattern), _) => Ok(JobParam::Argument(&pattern.ident, Declared(ty))),
-        _ => refuse("a parameter needs a name, under which its value is stored"),
-    })
+        ));
+    }
+
+    let Pat::Ident(pattern) = &*param.pat else {
+        return Err(error("a parameter needs a name, under which its value is stored"));
+    };
+    Ok(JobParam::Argument(&pattern.ident, Declared(ty)))
+}
+
+/// Whether a type is a path that ends in `name`.
+fn is_named(ty: &Type, name: &str) -> bool {
+    let Type::Path(named) = ty else { return false };
+    named.path.segments.last().is_some_and(|segment| segment.ident == name)
 }
 
 fn read_name(meta: &ParseNestedMeta<'_>) -> Result<String> {
@@ -240,34 +270,24 @@ fn read_name(meta: &ParseNestedMeta<'_>) -> Result<String> {
 
 fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()> {
     let key = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
-    let given = job
-        .counts
-        .iter()
-        .map(|count| &count.0)
-        .chain(job.durations.iter().map(|duration| &duration.0));
+    let is_repeated = job.counts.iter().any(|(name, _)| *name == key)
+        || job.durations.iter().any(|(name, _)| *name == key);
+    if is_repeated {
+        return Err(meta.error("this is given twice"));
+    }
+
     match &*key {
-        _ if { given }.any(|given| *given == key) => return Err(meta.error("this is given twice")),
         "name" => job.name = read_name(meta)?,
         "on_failure" => {
-            if job.on_failure.replace(meta.value()?.parse::<LitStr>()?.parse()?).is_some() {
+            let literal: LitStr = meta.value()?.parse()?;
+            let method: Ident = literal.parse()?;
+            if job.on_failure.is_some() {
                 return Err(meta.error("this is given twice"));
             }
+            job.on_failure = Some(method);
         }
-        "attempts" | "concurrency" | "per_key" => {
-            let number: LitInt = meta.value()?.parse()?;
-            let count = number.base10_parse().ok().filter(|count| (1..=1_000_000).contains(count));
-            let wrong = || Error::new_spanned(&number, "expected a number from 1 to 1000000");
-            job.counts.push((key, count.ok_or_else(wrong)?));
-        }
-        "timeout" | "backoff" | "keep" => {
-            let text: LitStr = meta.value()?.parse()?;
-            let range = Duration::from_millis(1)..=Duration::from_hours(24 * 365);
-            let time = doudou_text::parse_duration(&text.value())
-                .filter(|duration| range.contains(duration));
-            let wrong =
-                || Error::new_spanned(&text, "expected a time such as \"30s\", \"5m\" or \"2h\"");
-            job.durations.push((key, time.ok_or_else(wrong)?));
-        }
+        "attempts" | "concurrency" | "per_key" => job.counts.push((key, read_count(meta)?)),
+        "timeout" | "backoff" | "keep" => job.durations.push((key, read_duration(meta)?)),
         _ => {
             return Err(meta.error(
                 "unknown option\nhelp: `#[job]` takes `attempts`, `backoff`, `concurrency`, `keep`, \
@@ -276,6 +296,23 @@ fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()
         }
     }
     Ok(())
+}
+
+fn read_count(meta: &ParseNestedMeta<'_>) -> Result<u32> {
+    let number: LitInt = meta.value()?.parse()?;
+    match number.base10_parse::<u32>() {
+        Ok(count @ 1..=1_000_000) => Ok(count),
+        _ => Err(Error::new_spanned(&number, "expected a number from 1 to 1000000")),
+    }
+}
+
+fn read_duration(meta: &ParseNestedMeta<'_>) -> Result<Duration> {
+    let text: LitStr = meta.value()?.parse()?;
+    let allowed = Duration::from_millis(1)..=Duration::from_hours(24 * 365);
+    match doudou_text::parse_duration(&text.value()) {
+        Some(duration) if allowed.contains(&duration) => Ok(duration),
+        _ => Err(Error::new_spanned(&text, "expected a time such as \"30s\", \"5m\" or \"2h\"")),
+    }
 }
 
 fn read_schedule(input: ParseStream<'_>) -> Result<Schedule> {
@@ -301,7 +338,8 @@ fn read_schedule(input: ParseStream<'_>) -> Result<Schedule> {
         }
         Ok(())
     });
-    parser.parse2(input.parse()?).map(|()| schedule)
+    parser.parse2(input.parse()?)?;
+    Ok(schedule)
 }
 
 #[cfg(test)]

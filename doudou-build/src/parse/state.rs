@@ -77,7 +77,9 @@ pub(crate) struct Types<'a> {
     pub(super) replies: HashMap<ItemId, bool>,
     /// Whether an unknown type has caused all modules to be read.
     pub(super) is_crate_loaded: bool,
+    /// The number of written types that have been read, which limits the work.
     pub(super) steps: usize,
+    /// The nesting depth of the written type that is being read.
     pub(super) depth: usize,
 }
 
@@ -193,7 +195,8 @@ impl<'a> Types<'a> {
 
     /// Reads every module of the crate. Only a type that isn't found needs that.
     pub(super) fn load_crate(&mut self) {
-        if !std::mem::replace(&mut self.is_crate_loaded, true) {
+        if !self.is_crate_loaded {
+            self.is_crate_loaded = true;
             self.modules.load_all();
         }
     }
@@ -206,28 +209,18 @@ impl<'a> Types<'a> {
         unsupported: &[&str],
     ) {
         for attribute in attrs {
-            let name = attribute.path().get_ident().map(ToString::to_string);
-            if let Some(name) = name.filter(|name| unsupported.contains(&&**name)) {
-                let message = format!("`#[{name}]` has no meaning here");
-                let help = match &*name {
-                    "header" => {
-                        "put it on a field of a result struct, or of a variant with `#[status]`"
-                    }
-                    "body" => {
-                        "put it on the one field of a result or error that isn't a `#[header]`"
-                    }
-                    "schema" => "put it on a type that is serialized, or on one of its fields",
-                    "lenient" => {
-                        "put it on the trait, below `#[service]`; it applies to all bodies"
-                    }
-                    "garde" => "remove it: responses aren't validated",
-                    _ => "put it on a type or on a named field",
-                };
-                if super::cfg::is_conditional(attrs) {
-                    self.tolerate(module, attribute.span(), message, help);
-                } else {
-                    self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
-                }
+            let Some(ident) = attribute.path().get_ident() else { continue };
+            let name = ident.to_string();
+            if !unsupported.contains(&name.as_str()) {
+                continue;
+            }
+
+            let message = format!("`#[{name}]` has no meaning here");
+            let help = help_for_misplaced(&name);
+            if super::cfg::is_conditional(attrs) {
+                self.tolerate(module, attribute.span(), message, help);
+            } else {
+                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
             }
         }
     }
@@ -256,11 +249,14 @@ impl<'a> Types<'a> {
         span: SynSpan,
         name: &Ident,
     ) -> Option<String> {
-        self.modules.reach(id).or_else(|| {
-            let message = format!("`{name}` is private: the generated code can't name it");
-            let help = format!("make `{name}` and the modules around it `pub`, or re-export it: `pub use …::{name};`");
-            self.refuse(module, span, message, Some(help))
-        })
+        if let Some(path) = self.modules.reach(id) {
+            return Some(path);
+        }
+        let message = format!("`{name}` is private: the generated code can't name it");
+        let help = format!(
+            "make `{name}` and the modules around it `pub`, or re-export it: `pub use …::{name};`"
+        );
+        self.refuse(module, span, message, Some(help))
     }
 
     pub(super) fn read_serde(
@@ -277,6 +273,7 @@ impl<'a> Types<'a> {
         read
     }
 
+    /// Reports an error, and returns `None` for the caller to pass on.
     pub(super) fn refuse<T>(
         &mut self,
         module: ModuleId,
@@ -304,6 +301,18 @@ impl<'a> Types<'a> {
     /// Reports an error at a span from the model.
     pub(super) fn report(&mut self, span: Span, message: impl Into<String>, help: &str) {
         self.modules.diagnostics.push(Diagnostic::error(message, span, "").with_help(help));
+    }
+}
+
+/// Returns the help for an attribute that has no effect in its place.
+fn help_for_misplaced(attribute: &str) -> &'static str {
+    match attribute {
+        "header" => "put it on a field of a result struct, or of a variant with `#[status]`",
+        "body" => "put it on the one field of a result or error that isn't a `#[header]`",
+        "schema" => "put it on a type that is serialized, or on one of its fields",
+        "lenient" => "put it on the trait, below `#[service]`; it applies to all bodies",
+        "garde" => "remove it: responses aren't validated",
+        _ => "put it on a type or on a named field",
     }
 }
 

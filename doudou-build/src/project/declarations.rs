@@ -64,7 +64,8 @@ pub fn declarations_of(dir: &Path) -> Result<Option<PathBuf>, DeclarationsError>
 /// absolute.
 #[must_use]
 pub fn service_of(dir: &Path) -> Option<PathBuf> {
-    let service = enclosing_dependents(&Manifest::read(dir)).find(|outer| names(outer, dir))?;
+    let service =
+        enclosing_dependents(&Manifest::read(dir)).find(|outer| has_declarations_in(outer, dir))?;
     Some(service.dir)
 }
 
@@ -78,7 +79,7 @@ pub(super) fn adopt_service(package: &Manifest, modules: &mut Modules) {
         // The key may be added later.
         outer.files.iter().for_each(|file| modules.sources.watch(file));
         report_errors(&outer, modules);
-        if names(&outer, &package.dir) {
+        if has_declarations_in(&outer, &package.dir) {
             let service = outer.package();
             check_job_names(&service.name, modules);
             modules.service_package = Some(service);
@@ -93,7 +94,7 @@ fn enclosing_dependents(package: &Manifest) -> impl Iterator<Item = Manifest> {
 }
 
 /// Whether `service` names the folder `dir` as its declarations.
-fn names(service: &Manifest, dir: &Path) -> bool {
+fn has_declarations_in(service: &Manifest, dir: &Path) -> bool {
     let settings = service.own_settings();
     settings.iter().any(|(key, value)| key == KEY && same_file(&service.dir.join(value), dir))
 }

@@ -24,24 +24,24 @@ pub fn is_edition_key(key: &str) -> bool {
 
 /// Reports an unknown edition, and a misspelt key for it, of the package in `dir`.
 pub fn check_edition(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
-    let own = package_settings(dir);
-    if !own.iter().any(|(key, _)| is_edition_key(key)) {
+    let entries = package_settings(dir);
+    if !entries.iter().any(|(key, _)| is_edition_key(key)) {
         return check_workspace(dir, sources);
     }
-    let (key, value) = own
-        .into_iter()
-        .find(|(key, value)| is_edition_key(key) && (key != KEY || value != EDITION))?;
+
+    let is_correct = |key: &str, value: &str| key == KEY && value == EDITION;
+    let (key, value) =
+        entries.into_iter().find(|(key, value)| is_edition_key(key) && !is_correct(key, value))?;
     let span = sources.setting(dir, key.split('.').next()?)?;
-    let found = match key.strip_prefix(KEY) {
+    let diagnostic = match key.strip_prefix(KEY) {
         Some("") => Diagnostic::error(format!("unknown edition `{value}` of doudou"), span, ""),
         Some(".workspace") => Diagnostic::error("doudou's edition can't be inherited", span, ""),
         _ => {
             Diagnostic::warning(format!("unknown setting `{key}`; did you mean `{KEY}`?"), span, "")
         }
     };
-    Some(
-        found.with_help(format!("write `{KEY} = \"{EDITION}\"`, the only edition of this version")),
-    )
+    let help = format!("write `{KEY} = \"{EDITION}\"`, the only edition of this version");
+    Some(diagnostic.with_help(help))
 }
 
 /// Reports an edition that only the workspace has, where it has no effect.
@@ -49,8 +49,8 @@ fn check_workspace(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
     let has_key =
         |dir: &&Path| settings(dir, "workspace.metadata.doudou.").iter().any(|(key, _)| key == KEY);
     let span = sources.setting(dir.ancestors().find(has_key)?, KEY)?;
-    let found = Diagnostic::warning("a workspace can't supply doudou's edition", span, "");
-    Some(found.with_help("write it under `[package.metadata.doudou]` in each package"))
+    let warning = Diagnostic::warning("a workspace can't supply doudou's edition", span, "");
+    Some(warning.with_help("write it under `[package.metadata.doudou]` in each package"))
 }
 
 impl Sources {
@@ -59,8 +59,12 @@ impl Sources {
     pub fn setting(&mut self, dir: &Path, key: &str) -> Option<crate::Span> {
         let file = self.read(&dir.join("Cargo.toml")).ok()?;
         let text = self.text(file);
+        // The search starts at the table, so that `edition` doesn't find Rust's edition above it.
         let table = text.find("metadata").unwrap_or(0);
-        let start = text[table..].find(key).map(|at| table + at);
-        Some(self.begin(file).part(start.map_or(0..0, |at| at..at + key.len())))
+        let range = match text[table..].find(key) {
+            Some(offset) => table + offset..table + offset + key.len(),
+            None => 0..0,
+        };
+        Some(self.begin(file).part(range))
     }
 }

@@ -9,21 +9,20 @@ use crate::source::same_file;
 /// Finds the file that the build script names: in the package's `src`, or in the package.
 pub(crate) fn find(root: &Path, path: &Path) -> Result<PathBuf, Error> {
     let candidates = Box::new([root.join("src").join(path), root.join(path)]);
-    match candidates.each_ref().map(|candidate| candidate.is_file()) {
-        [true, true] if !same_file(&candidates[0], &candidates[1]) => {
-            Err(Error::Ambiguous { candidates })
+    let [in_src, in_package] = &*candidates;
+    if in_src.is_file() {
+        if in_package.is_file() && !same_file(in_src, in_package) {
+            return Err(Error::Ambiguous { candidates });
         }
-        [true, _] => Ok(candidates[0].clone()),
-        [_, true] => Ok(candidates[1].clone()),
-        _ => Err(
-            match [root.join("src"), root.into()]
-                .iter()
-                .find_map(|directory| similar(directory, path))
-            {
-                Some(meant) => Error::Misnamed { path: path.to_owned(), meant },
-                None => Error::NotFound { path: path.to_owned(), candidates },
-            },
-        ),
+        return Ok(in_src.clone());
+    }
+    if in_package.is_file() {
+        return Ok(in_package.clone());
+    }
+
+    match similar(&root.join("src"), path).or_else(|| similar(root, path)) {
+        Some(meant) => Err(Error::Misnamed { path: path.to_owned(), meant }),
+        None => Err(Error::NotFound { path: path.to_owned(), candidates }),
     }
 }
 
@@ -31,15 +30,20 @@ pub(crate) fn find(root: &Path, path: &Path) -> Result<PathBuf, Error> {
 fn similar(base: &Path, path: &Path) -> Option<PathBuf> {
     let stem =
         if path.ends_with("mod.rs") { path.parent()?.into() } else { path.with_extension("") };
-    let spellings = [stem.with_extension("rs"), stem.join("mod.rs")];
-    spellings.into_iter().find(|file| base.join(file).is_file()).or_else(|| {
-        let entries = std::fs::read_dir(base.join(stem.parent()?)).ok()?.flatten();
-        let mut names: Vec<_> =
-            entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
-        names.sort();
-        let stems = names.iter().filter_map(|name| name.strip_suffix(".rs"));
-        Some(stem.with_file_name(closest(stem.file_name()?.to_str()?, stems)?).with_extension("rs"))
-    })
+    // The path may lack its extension, or name the other of a module's two possible files.
+    let module_files = [stem.with_extension("rs"), stem.join("mod.rs")];
+    if let Some(file) = module_files.into_iter().find(|file| base.join(file).is_file()) {
+        return Some(file);
+    }
+
+    // Otherwise it may misspell the name of a file in its directory.
+    let entries = std::fs::read_dir(base.join(stem.parent()?)).ok()?.flatten();
+    let mut names: Vec<_> =
+        entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    names.sort();
+    let existing_stems = names.iter().filter_map(|name| name.strip_suffix(".rs"));
+    let meant = closest(stem.file_name()?.to_str()?, existing_stems)?;
+    Some(stem.with_file_name(meant).with_extension("rs"))
 }
 
 /// Returns the parts of a file's path below `src`, without the extension and a final `mod`:
@@ -61,9 +65,13 @@ pub(crate) fn module_parts(root: &Path, file: &Path) -> Vec<String> {
     let climbs = |path: &Path| path.components().any(|part| part == Component::ParentDir);
     let mut parts = below_src(root, file);
     if file.strip_prefix(root).is_ok_and(climbs) {
-        let src = parts.iter().rposition(|part| part == "src" || part == "..");
-        let src = src.filter(|at| parts[*at] == "src");
-        parts.drain(..src.map_or(parts.len(), |at| at + 1).min(parts.len() - 1));
+        let last = parts.len() - 1;
+        // A `src` counts only if no `..` follows it.
+        let first_kept = match parts.iter().rposition(|part| part == "src" || part == "..") {
+            Some(at) if parts[at] == "src" => last.min(at + 1),
+            _ => last,
+        };
+        parts.drain(..first_kept);
     }
     parts
 }
@@ -75,7 +83,10 @@ pub(super) fn crate_dir(root: &Path, file: &Path, depth: usize) -> PathBuf {
         return src;
     }
     let stem = if file.ends_with("mod.rs") { file.parent() } else { Some(file) };
-    stem.and_then(|stem| stem.ancestors().nth(depth)).map_or(src, Path::to_owned)
+    match stem.and_then(|stem| stem.ancestors().nth(depth)) {
+        Some(dir) => dir.to_owned(),
+        None => src,
+    }
 }
 
 #[cfg(test)]

@@ -35,12 +35,17 @@ impl Lints {
     pub fn read(dir: &Path, file: &Path, known: &[String]) -> Self {
         let manifest = Manifest::read(dir);
         let mut names: Vec<_> = manifest.forbidden_lints().chain(in_flags()).collect();
-        // A module may belong to any crate of the package.
-        let roots = Some(manifest.crate_roots(file, Targets::LibraryAndBinaries))
-            .filter(|roots| !roots.iter().any(|root| root == file));
-        for source in roots.into_iter().flatten().chain([file.to_owned()]) {
+
+        // A module may belong to any crate of the package, but a crate root only to its own.
+        let mut sources = manifest.crate_roots(file, Targets::LibraryAndBinaries);
+        if sources.iter().any(|root| root == file) {
+            sources.clear();
+        }
+        sources.push(file.to_owned());
+        for source in sources {
             names.extend(in_source(&fs::read_to_string(source).unwrap_or_default()));
         }
+
         // Many crates forbid only this lint, which is in no group. They needn't ask the compiler.
         let names = names.iter().chain(known).filter(|name| *name != "unsafe_code");
         let names = names.filter(|name| !OVERRIDDEN.split(' ').any(|group| group == *name));
@@ -56,15 +61,17 @@ impl Lints {
     /// lint is replaced by its other members.
     #[must_use]
     pub fn allowed(&self, wanted: &str) -> Vec<String> {
-        let is_free = |lint: &String| !self.0.contains(lint);
-        let allowed = wanted.split(", ").flat_map(|name| {
-            if self.is_empty() || members(name).iter().all(is_free) {
-                vec![name.to_owned()]
+        let can_allow = |lint: &String| !self.0.contains(lint);
+        let mut allowed = Vec::new();
+        for name in wanted.split(", ") {
+            // If nothing is forbidden, the compiler isn't asked for the members.
+            if self.is_empty() || members(name).iter().all(can_allow) {
+                allowed.push(name.to_owned());
             } else {
-                members(name).into_iter().filter(is_free).collect()
+                allowed.extend(members(name).into_iter().filter(can_allow));
             }
-        });
-        allowed.collect()
+        }
+        allowed
     }
 }
 
@@ -79,6 +86,8 @@ fn in_source(text: &str) -> Vec<String> {
 fn in_flags() -> Vec<String> {
     let variables = ["CARGO_ENCODED_RUSTFLAGS", "CLIPPY_ARGS"].into_iter().filter_map(env::var_os);
     let flags = env::args_os().chain(variables).collect::<Vec<_>>().join(" ".as_ref());
+    // Clippy's variable has its own separator, and cargo's has `\x1f`. After these replacements,
+    // each flag reads ` -F name` or ` -Fname`.
     let flags = flags.to_string_lossy().replace("__CLIPPY_HACKERY__", " ");
     let flags = flags.replace(['\x1f', '='], " ").replace(" --forbid", " -F");
     let names = flags.split(" -F").skip(1).filter_map(|rest| rest.split_whitespace().next());
@@ -98,11 +107,21 @@ fn members(name: &str) -> Vec<String> {
 /// Asks a program for its lint groups. Returns `None` if it isn't installed.
 fn groups(program: &str) -> Option<BTreeMap<String, Vec<String>>> {
     let output = Command::new(program).args(["-W", "help"]).output().ok()?;
+    if !output.status.success() {
+        return None;
+    }
+    // The help spells lints with `-`, but source code with `_`.
     let help = String::from_utf8(output.stdout).ok()?.replace('-', "_");
+
+    // A table of groups has the heading `name  sub-lints`, and ends at a blank line.
     let tables = help.split("sub_lints").skip(1).filter_map(|rest| rest.split("\n\n").next());
-    let rows = tables.flat_map(str::lines).filter_map(|line| line.trim().split_once("  "));
-    let groups = rows
-        .filter(|(name, _)| *name != "warnings")
-        .map(|(name, lints)| (name.to_owned(), lints.split(", ").map(str::to_owned).collect()));
-    output.status.success().then(|| groups.collect())
+    let mut groups = BTreeMap::new();
+    for row in tables.flat_map(str::lines) {
+        let Some((name, lints)) = row.trim().split_once("  ") else { continue };
+        // The row of `warnings` has a description instead of a list.
+        if name != "warnings" {
+            groups.insert(name.to_owned(), lints.split(", ").map(str::to_owned).collect());
+        }
+    }
+    Some(groups)
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 
+use super::syntax::Visibility;
 use super::tree::{ItemId, ModuleId, Modules, Namespace, Resolved, Target};
 use crate::model::identifiers::escape;
 use crate::parse::cfg::Cfg;
@@ -47,7 +48,10 @@ impl Modules {
 
     /// Returns the options of the crate that the module at `path` belongs to.
     pub(super) fn cfg_at(&self, path: &[String]) -> Option<&Cfg> {
-        self.crates.local.get(&path[0]).map(|local| &local.cfg).or(self.cfg.as_ref())
+        match self.crates.local.get(&path[0]) {
+            Some(dependency) => Some(&dependency.cfg),
+            None => self.cfg.as_ref(),
+        }
     }
 
     /// Returns the root of a module's crate.
@@ -59,6 +63,7 @@ impl Modules {
     pub(crate) fn resolve_across(&mut self, module: ModuleId, path: &[String]) -> Option<Resolved> {
         let start = self.resolve_path(module, path, Namespace::Types, 0)?;
         let end = self.follow(start.clone(), Namespace::Types);
+        // A path that starts at a direct dependency is also valid in generated code.
         if let Target::Extern(route) = &start
             && start != end
             && self.crates.direct.contains_key(&route[0])
@@ -74,9 +79,10 @@ impl Modules {
         for _ in 0..MAX_CRATES {
             let Target::Extern(path) = &target else { break };
             let is_described = self.extern_types.iter().any(|known| known.split("::").eq(path));
-            let Some(next) = (!is_described).then(|| self.step(path, namespace)).flatten() else {
+            if is_described {
                 break;
-            };
+            }
+            let Some(next) = self.step(path, namespace) else { break };
             target = next;
         }
         target
@@ -85,20 +91,34 @@ impl Modules {
     /// Resolves a path within the path dependency that it starts with.
     fn step(&mut self, path: &[String], namespace: Namespace) -> Option<Target> {
         let file = self.crates.local.get(path.first()?)?.root.clone();
-        std::mem::take(&mut self.crates.manifests).iter().for_each(|file| self.sources.watch(file));
-        let root = self.by_path.get(&path[..1]).copied();
-        let root = root.or_else(|| self.read_file(&file, path[..1].to_vec(), None, true).ok())?;
-        self.resolve_path(root, &[&["self".to_owned()], &path[1..]].concat(), namespace, 0)
+        // The manifests affect the result only once a path dependency is read.
+        for manifest in std::mem::take(&mut self.crates.manifests) {
+            self.sources.watch(&manifest);
+        }
+
+        let (root_path, below_root) = path.split_at(1);
+        let root = match self.by_path.get(root_path).copied() {
+            Some(root) => root,
+            None => self.read_file(&file, root_path.to_vec(), None, true).ok()?,
+        };
+        let mut relative_path = vec!["self".to_owned()];
+        relative_path.extend_from_slice(below_root);
+        self.resolve_path(root, &relative_path, namespace, 0)
     }
 
     /// Returns the path by which an `extern_type` names an item of a path dependency.
     pub(crate) fn described_as(&mut self, id: ItemId) -> Option<String> {
         self.dependency(id.0)?;
-        self.extern_types.clone().into_iter().find(|path| {
-            let path: Vec<_> = path.split("::").map(str::to_owned).collect();
-            let next = self.step(&path, Namespace::Types);
-            next.is_some_and(|next| self.follow(next, Namespace::Types) == Target::Item(id))
-        })
+        for described in self.extern_types.clone() {
+            let path: Vec<_> = described.split("::").map(str::to_owned).collect();
+            // `follow` stops at a described path, so the first step is taken here.
+            if let Some(next) = self.step(&path, Namespace::Types)
+                && self.follow(next, Namespace::Types) == Target::Item(id)
+            {
+                return Some(described);
+            }
+        }
+        None
     }
 
     /// Lists the names that a glob import takes from a module of a path dependency.
@@ -108,17 +128,26 @@ impl Modules {
             Target::Extern(other) if other != path => self.extern_module(&other),
             _ => return Vec::new(),
         };
+
+        let public: Visibility = 0;
         let mut names = Vec::new();
         let mut seen = BTreeSet::from([start]);
         let mut pending = vec![start];
         while let Some(id) = pending.pop() {
             self.resolve_globs(id);
             let module = &self.modules[id.0];
-            let public = module.bindings.iter().filter(|(_, all)| all.iter().any(|one| one.1 == 0));
-            names.extend(public.map(|(name, _)| name.clone()));
-            let globs = module.globs.iter().filter(|(_, visibility)| **visibility == 0);
-            pending.extend(globs.map(|(source, _)| *source).filter(|source| seen.insert(*source)));
+            for (name, bindings) in &module.bindings {
+                if bindings.iter().any(|(_, visibility)| *visibility == public) {
+                    names.push(name.clone());
+                }
+            }
+            for (&source, &visibility) in &module.globs {
+                if visibility == public && seen.insert(source) {
+                    pending.push(source);
+                }
+            }
         }
+
         // A function or a macro, such as `uuid!`, doesn't hide the crate of the same name.
         names.retain(|name| !self.crates.direct.contains_key(name));
         names

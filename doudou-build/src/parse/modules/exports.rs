@@ -36,12 +36,24 @@ const EXPORTS: &[(&[&str], &str)] = &[
 /// Lists the full paths of the known types of `module`, which is `original` in a renamed crate.
 /// `configured` has the paths that the build script passed to `extern_type`.
 pub(super) fn of(module: &str, original: &str, configured: &[String]) -> Vec<String> {
-    let in_module = |path: &&String| path.rsplit_once("::").is_some_and(|(of, _)| of == module);
-    let rows = EXPORTS.iter().filter(|(modules, _)| modules.contains(&original));
-    let krate = module.split("::").next().unwrap_or(module);
-    let known = rows.flat_map(|(modules, names)| {
-        let inner = modules[0].find("::").map_or("", |at| &modules[0][at..]);
-        names.split(' ').map(move |name| format!("{krate}{inner}::{name}"))
-    });
-    configured.iter().filter(in_module).cloned().chain(known).collect()
+    let mut paths = Vec::new();
+    for path in configured {
+        if path.rsplit_once("::").is_some_and(|(parent, _)| parent == module) {
+            paths.push(path.clone());
+        }
+    }
+
+    let crate_name = module.split("::").next().unwrap_or(module);
+    for (modules, names) in EXPORTS {
+        if !modules.contains(&original) {
+            continue;
+        }
+        // Each type gets its canonical path, but with the crate's name as the user writes it.
+        let canonical = modules[0];
+        let below_crate = canonical.find("::").map_or("", |at| &canonical[at..]);
+        for name in names.split(' ') {
+            paths.push(format!("{crate_name}{below_crate}::{name}"));
+        }
+    }
+    paths
 }

@@ -68,10 +68,15 @@ impl Modules {
 
     /// Declares the types that a path with this last segment may mean. Returns whether there are any.
     pub(crate) fn declare_generated(&mut self, written: &str) -> bool {
-        let renamed = self.aliases.iter().filter(|(_, aliases)| aliases.contains(written));
-        let mut names: BTreeSet<String> = renamed.map(|(name, _)| name.clone()).collect();
-        names.insert(written.to_owned());
-        let before = self.macro_calls.declared.len();
+        // The written name may be an alias from a `use … as …`.
+        let mut names = BTreeSet::from([written.to_owned()]);
+        for (original, aliases) in &self.aliases {
+            if aliases.contains(written) {
+                names.insert(original.clone());
+            }
+        }
+
+        let declared_before = self.macro_calls.declared.len();
         for name in &names {
             for origin in self.origins_of(name) {
                 if !self.has_name(origin.module, name) {
@@ -79,20 +84,25 @@ impl Modules {
                 }
             }
         }
-        self.macro_calls.declared.len() > before
+        self.macro_calls.declared.len() > declared_before
     }
 
     /// Lists the places that may declare a type. If build.rs describes some, only those count.
     fn origins_of(&self, name: &str) -> Vec<Origin> {
         let is_described = |path: &str| self.extern_types.iter().any(|known| known == path);
         let mentions = self.macro_calls.mentions.get(name).cloned().unwrap_or_default();
+
+        // `extern_type` can name the macro, as in `id!`, or give the path of the type.
         let mut described = mentions.clone();
         described.retain(|origin| origin.call.as_deref().is_some_and(is_described));
         if self.extern_types.iter().any(|path| path.rsplit("::").next() == Some(name)) {
-            let has_path = |id: &ModuleId| is_described(&self.path_to(*id, name).replace("r#", ""));
-            let modules = self.ids().filter(has_path);
-            described.extend(modules.map(|module| Origin { module, call: None }));
+            for module in self.ids() {
+                if is_described(&self.path_to(module, name).replace("r#", "")) {
+                    described.push(Origin { module, call: None });
+                }
+            }
         }
+
         if described.is_empty() { mentions } else { described }
     }
 
@@ -107,12 +117,19 @@ impl Modules {
         let Ok(item) = syn::parse_str(&format!("pub struct {name};")) else { return };
         let id = self.add_item(origin.module, item);
         self.macro_calls.declared.insert(id, origin);
-        // A glob from a path dependency has taken its names before this one existed.
+        self.bind_in_stand_ins(name);
+    }
+
+    /// Adds a new name to the [stand-ins](Self::extern_module) for the modules of path dependencies
+    /// that export it. A stand-in lists its names when it is created, so it lacks this one.
+    fn bind_in_stand_ins(&mut self, name: &str) {
         for index in 0..self.modules.len() {
             let [root, path @ ..] = &self.modules[index].path.clone()[..] else { continue };
-            if root.is_empty() && self.exported_names(path).iter().any(|own| own == name) {
+            let is_stand_in = root.is_empty();
+            if is_stand_in && self.exported_names(path).iter().any(|exported| exported == name) {
                 let import = [&[String::new()], path, &[name.to_owned()]].concat();
-                self.bind(ModuleId(index), name.to_owned(), Binding::Import(import), 0);
+                let public = 0;
+                self.bind(ModuleId(index), name.to_owned(), Binding::Import(import), public);
             }
         }
     }
@@ -122,7 +139,7 @@ impl Modules {
         let id = (module, self.items(module).len());
         self.declare(module, &item);
         self.modules[module.0].items.push(Rc::new(item));
-        // Imports of its name have failed so far.
+        // The cache may hold failed imports of its name.
         self.imports.clear();
         id
     }

@@ -94,6 +94,7 @@ impl Modules {
         if module.path[0] == "crate" {
             self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
         }
+        // The warnings about the file itself belong to no item, so their name is empty.
         module.warnings.insert(String::new(), warnings);
         self.add(Module { attributes: file.attrs, ..module }, file.items)
     }
@@ -122,6 +123,7 @@ impl Modules {
         warnings
     }
 
+    /// Adds a module to the tree, with those of its items that no `cfg` disables.
     pub(super) fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
         let id = self.insert(module);
         for mut item in items {
@@ -162,7 +164,9 @@ impl Modules {
             }
             Item::Macro(item) => self.add_macro_call(module, item),
             Item::Use(item) => {
-                let path = item.leading_colon.iter().map(|_| String::new()).collect();
+                // A leading `::` is an empty first segment.
+                let path =
+                    if item.leading_colon.is_some() { vec![String::new()] } else { Vec::new() };
                 self.add_use(module, path, &item.tree, syntax::visibility(&item.vis, depth));
             }
             Item::ExternCrate(item) => {
@@ -179,6 +183,7 @@ impl Modules {
         }
     }
 
+    /// Binds the names that a `use` tree imports. `path` has the segments before that tree.
     fn add_use(
         &mut self,
         module: ModuleId,
@@ -222,6 +227,7 @@ impl Modules {
         if let Some(known) = self.by_path.get(&path) {
             return Some(*known);
         }
+
         let module = Module { path, parent: Some(parent), ..Module::default() };
         let explicit = self.explicit_path(parent, item);
         let dir = self.modules[parent.0].dirs.children.join(&name);
@@ -231,34 +237,51 @@ impl Modules {
             let dirs = Dirs { children: base.clone(), base };
             return Some(self.add(Module { file, dirs, ..module }, items.clone()));
         }
-        let candidates =
-            explicit.as_ref().map_or_else(|| files_of(&dir), |file| [file.clone(), file.clone()]);
-        let error = match self.sources.find(candidates.clone()) {
-            // rustc reports a module that contains its own file.
-            Some(file) if explicit.is_some() && self.is_inside(parent, &file) => return None,
-            Some(file) => {
-                match self.read_file(&file, module.path.clone(), Some(parent), explicit.is_some()) {
-                    Ok(child) => return Some(child),
-                    Err(Unreadable::Encoding(span)) => syntax::encoding(span),
-                    Err(Unreadable::Io(error)) => Diagnostic::error(
-                        format!("module `{name}` can't be read: {error}"),
-                        self.span(parent, item.span()),
-                        "",
-                    ),
-                }
-            }
-            None => {
-                let mut names = candidates.map(|file| self.sources.relative(&file)).to_vec();
-                names.dedup();
-                Diagnostic::error(
-                    format!("module `{name}` has no file"),
-                    self.span(parent, item.span()),
-                    "",
-                )
-                .with_help(format!("create `{}`", names.join("` or `")))
-            }
+
+        let candidates = match &explicit {
+            Some(file) => [file.clone(), file.clone()],
+            None => files_of(&dir),
         };
-        Some(self.insert(Module { error: Some(error.by(Reporter::Rustc)), ..module }))
+        let Some(file) = self.sources.find(candidates.clone()) else {
+            let error = self.missing_file_error(parent, item, &candidates);
+            return Some(self.insert_unreadable(module, error));
+        };
+        // rustc reports a module that contains its own file.
+        if explicit.is_some() && self.is_inside(parent, &file) {
+            return None;
+        }
+
+        let owns_dir = explicit.is_some();
+        let error = match self.read_file(&file, module.path.clone(), Some(parent), owns_dir) {
+            Ok(child) => return Some(child),
+            Err(Unreadable::Encoding(span)) => syntax::encoding(span),
+            Err(Unreadable::Io(error)) => Diagnostic::error(
+                format!("module `{name}` can't be read: {error}"),
+                self.span(parent, item.span()),
+                "",
+            ),
+        };
+        Some(self.insert_unreadable(module, error))
+    }
+
+    /// Returns the error for a `mod` item in `parent` whose file is none of the `candidates`.
+    fn missing_file_error(
+        &self,
+        parent: ModuleId,
+        item: &ItemMod,
+        candidates: &[PathBuf],
+    ) -> Diagnostic {
+        let mut files: Vec<_> = candidates.iter().map(|file| self.sources.relative(file)).collect();
+        // With `#[path]`, both candidates are the same file.
+        files.dedup();
+        let message = format!("module `{}` has no file", ident_text(&item.ident));
+        Diagnostic::error(message, self.span(parent, item.span()), "")
+            .with_help(format!("create `{}`", files.join("` or `")))
+    }
+
+    /// Adds an empty module for a file that can't be read. [`Self::report_error`] reports `error`.
+    fn insert_unreadable(&mut self, module: Module, error: Diagnostic) -> ModuleId {
+        self.insert(Module { error: Some(error.by(Reporter::Rustc)), ..module })
     }
 
     /// Returns the location that a `#[path]` attribute gives a child.
@@ -302,7 +325,7 @@ impl Modules {
         }
         self.missing.extend(candidates);
         let holds_entry = self.entry.is_some_and(|entry| self.path(entry).starts_with(&path));
-        (holds_entry || dir.is_dir()).then(|| self.add_directory(path, dir))
+        if holds_entry || dir.is_dir() { Some(self.add_directory(path, dir)) } else { None }
     }
 
     fn add_directory(&mut self, path: Vec<String>, dir: PathBuf) -> ModuleId {

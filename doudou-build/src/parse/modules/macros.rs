@@ -1,5 +1,7 @@
 //! Expands the macros in documentation, and warns of the macros whose effect is unknown.
 
+use std::path::Path;
+
 use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
 use syn::{Attribute, Expr, ExprLit, Item, Lit, LitStr, Meta, Token};
@@ -33,6 +35,8 @@ impl Modules {
         warnings
     }
 
+    /// Evaluates a literal, or a call of `concat!`, `env!`, `include_str!` or `stringify!`, that is
+    /// written in `file`.
     fn text_of(&mut self, expression: &Expr, file: usize) -> Option<String> {
         let call = match expression {
             Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => return Some(text.value()),
@@ -46,21 +50,18 @@ impl Modules {
         if name == "stringify" {
             return call.tokens.span().source_text();
         }
+
         let arguments =
             call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated).ok()?;
-        let text: String =
-            arguments.iter().map(|part| self.text_of(part, file)).collect::<Option<_>>()?;
+        let mut text = String::new();
+        for argument in &arguments {
+            text += &self.text_of(argument, file)?;
+        }
+
         let folder = std::path::absolute(self.sources.path(file)?).ok()?.parent()?.to_owned();
-        let package = folder.ancestors().find(|folder| folder.join("Cargo.toml").is_file());
         match &*name {
             "concat" => Some(text),
-            "env" if text == "CARGO_MANIFEST_DIR" => package?.to_str().map(str::to_owned),
-            "env"
-                if text.starts_with("CARGO_PKG_")
-                    && std::env::var_os("CARGO_MANIFEST_DIR")? == package?.as_os_str() =>
-            {
-                std::env::var(text).ok()
-            }
+            "env" => cargo_variable(&text, &folder),
             "include_str" => {
                 let path = folder.join(text);
                 self.sources.watch(&path);
@@ -71,11 +72,26 @@ impl Modules {
     }
 }
 
-/// Warns of the macros that may change a serialized type, or declare or change a table.
-pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Vec<Diagnostic> {
+/// Returns the value of `CARGO_MANIFEST_DIR` or of a `CARGO_PKG_…` variable for a source file in
+/// `folder`. Returns `None` for other variables.
+fn cargo_variable(name: &str, folder: &Path) -> Option<String> {
+    let package = folder.ancestors().find(|folder| folder.join("Cargo.toml").is_file())?;
+    if name == "CARGO_MANIFEST_DIR" {
+        return package.to_str().map(str::to_owned);
+    }
+    if !name.starts_with("CARGO_PKG_") {
+        return None;
+    }
+    // The variables of this process describe only the package that is being built.
+    let is_being_built = std::env::var_os("CARGO_MANIFEST_DIR")? == package.as_os_str();
+    if is_being_built { std::env::var(name).ok() } else { None }
+}
+
+/// Returns the paths of an item's macros that [`unread`] warns of.
+fn unread_macros(item: &Item, for_tables: bool) -> Vec<&syn::Path> {
     let derives: &[&str] = if for_tables { &["Table"] } else { &["Serialize", "Deserialize"] };
     let has_derive = |tokens| words(&tokens).iter().any(|word| derives.contains(&&**word));
-    let paths = match item {
+    match item {
         Item::Struct(syn::ItemStruct { attrs, .. }) | Item::Enum(syn::ItemEnum { attrs, .. })
             if attribute_macros(attrs).next().is_some()
                 && has_derive(quote::quote!(#(#attrs)*)) =>
@@ -89,11 +105,14 @@ pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Vec<Diagnost
             vec![&item.mac.path]
         }
         _ => Vec::new(),
-    };
+    }
+}
 
+/// Warns of the macros that may change a serialized type, or declare or change a table.
+pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Vec<Diagnostic> {
     let subject = if for_tables { "tables" } else { "wire format" };
     let mut warnings = Vec::new();
-    for path in paths {
+    for path in unread_macros(item, for_tables) {
         let name = last_name(path);
         let message =
             format!("macros aren't expanded: the effect of `{name}` on the {subject} is unknown");

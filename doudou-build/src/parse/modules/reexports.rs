@@ -11,9 +11,9 @@ use super::tree::{ModuleId, Modules, Namespace, Target};
 pub(super) struct Reexports {
     /// Cached results of [`Modules::with_aliases`]. A new alias clears them.
     names: HashMap<String, Rc<[String]>>,
-    /// The searches by module, original name, number of names and depth of the viewer.
-    searches: HashMap<(ModuleId, String, usize, usize), NameSearch>,
-    /// The searches by name and depth of the viewer.
+    /// The searches of [`Modules::name_in`].
+    searches: HashMap<NameSearchKey, NameSearch>,
+    /// The searches of [`Modules::binder`], by name and depth of the viewer.
     binders: HashMap<(String, usize), BinderSearch>,
 }
 
@@ -26,9 +26,28 @@ struct BinderSearch {
     found: HashMap<Target, Vec<ModuleId>>,
 }
 
-/// A resumable search. It stops at a match, because a lookup can read files and report errors.
+impl BinderSearch {
+    /// Returns the `nth` module in which the name refers to `target`, if the search has got there.
+    fn nth_binder(&self, target: &Target, nth: usize) -> Option<ModuleId> {
+        self.found.get(target)?.get(nth).copied()
+    }
+}
+
+/// The inputs of a [`NameSearch`].
+#[derive(PartialEq, Eq, Hash)]
+struct NameSearchKey {
+    module: ModuleId,
+    original_name: String,
+    /// The number of names, including the aliases. A new alias starts a new search.
+    name_count: usize,
+    viewer_depth: usize,
+}
+
+/// A resumable search through a name and its aliases in one module. It stops at a match, because a
+/// lookup can read files and report errors.
 #[derive(Default)]
 struct NameSearch {
+    /// The number of names that were looked up.
     tried: usize,
     /// The first name of each target.
     found: HashMap<Target, String>,
@@ -44,17 +63,8 @@ impl Modules {
 
     /// Lists a name and all names that chains of `use … as …` give it.
     pub(super) fn with_aliases(&mut self, name: String) -> Rc<[String]> {
-        Rc::clone(self.reexports.names.entry(name).or_insert_with_key(|name| {
-            let mut names = vec![name];
-            let mut seen = BTreeSet::from([name]);
-            let mut next = 0;
-            while let Some(&name) = names.get(next) {
-                let aliases = self.aliases.get(name).into_iter().flatten();
-                names.extend(aliases.filter(|alias| seen.insert(alias)));
-                next += 1;
-            }
-            names.into_iter().cloned().collect()
-        }))
+        let cached = self.reexports.names.entry(name);
+        Rc::clone(cached.or_insert_with_key(|name| follow_aliases(name, &self.aliases)))
     }
 
     /// Returns the first of `names` that refers to `target` in a module.
@@ -65,7 +75,12 @@ impl Modules {
         names: &[String],
         viewer: &[String],
     ) -> Option<String> {
-        let key = (module, names.first()?.clone(), names.len(), viewer.len());
+        let key = NameSearchKey {
+            module,
+            original_name: names.first()?.clone(),
+            name_count: names.len(),
+            viewer_depth: viewer.len(),
+        };
         let mut search = self.reexports.searches.remove(&key).unwrap_or_default();
         while !search.found.contains_key(target)
             && let Some(name) = names.get(search.tried)
@@ -90,17 +105,16 @@ impl Modules {
     ) -> Option<ModuleId> {
         let key = (query.name.to_owned(), query.viewer.len());
         let mut search = self.reexports.binders.remove(&key).unwrap_or_default();
-        let answer = |search: &BinderSearch| search.found.get(target)?.get(nth).copied();
-        while answer(&search).is_none()
-            && let Some(all) = self.by_name.get(query.name)
-            && let Some(&module) = all.range(ModuleId(search.next)..).next()
+        while search.nth_binder(target, nth).is_none()
+            && let Some(candidates) = self.by_name.get(query.name)
+            && let Some(&module) = candidates.range(ModuleId(search.next)..).next()
         {
             if let Some(found) = self.lookup(module, query) {
                 search.found.entry(found).or_default().push(module);
             }
             search.next = module.0 + 1;
         }
-        let module = answer(&search);
+        let module = search.nth_binder(target, nth);
         self.reexports.binders.insert(key, search);
         module
     }
@@ -113,19 +127,22 @@ impl Modules {
         find: impl Fn(&mut Self, ModuleId) -> Option<String>,
     ) -> Option<String> {
         let resolved = self.exporters(sources, viewer);
-        let mut rest = ModuleId(0)..ModuleId(self.modules.len());
+        let mut untried = ModuleId(0)..ModuleId(self.modules.len());
         loop {
-            // Merging the two sets would take time for all pending modules, for each item.
+            // The next module is the lowest untried one of either set. Merging the two sets would
+            // take time for all pending modules, for each item.
             let sets = [&resolved, &self.pending_exporters];
-            let next = *sets.iter().filter_map(|set| set.range(rest.clone()).next()).min()?;
+            let next = *sets.iter().filter_map(|set| set.range(untried.clone()).next()).min()?;
+
             let found = find(self, next);
+            // A lookup in `find` may have resolved the module's globs.
             if self.modules[next.0].pending_globs.is_empty() {
                 self.pending_exporters.remove(&next);
             }
             if found.is_some() {
                 return found;
             }
-            rest.start = ModuleId(next.0 + 1);
+            untried.start = ModuleId(next.0 + 1);
         }
     }
 
@@ -134,9 +151,28 @@ impl Modules {
         let mut found: BTreeSet<ModuleId> = self.enclosing(viewer).collect();
         sources.extend(&found);
         while let Some(source) = sources.pop() {
-            let exporters = self.modules[source.0].exported_by.iter();
-            sources.extend(exporters.filter(|module| found.insert(**module)));
+            for &exporter in &self.modules[source.0].exported_by {
+                if found.insert(exporter) {
+                    sources.push(exporter);
+                }
+            }
         }
         found
     }
+}
+
+/// Lists `original`, then its aliases and their aliases, breadth first and each once.
+fn follow_aliases(original: &str, aliases: &HashMap<String, BTreeSet<String>>) -> Rc<[String]> {
+    let mut names = vec![original];
+    let mut seen = BTreeSet::from([original]);
+    let mut next = 0;
+    while let Some(&name) = names.get(next) {
+        for alias in aliases.get(name).into_iter().flatten() {
+            if seen.insert(alias.as_str()) {
+                names.push(alias.as_str());
+            }
+        }
+        next += 1;
+    }
+    names.into_iter().map(str::to_owned).collect()
 }

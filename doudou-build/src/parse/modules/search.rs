@@ -22,19 +22,17 @@ impl Modules {
     pub(crate) fn find_file(&mut self, file: &Path, exhaustive: bool) -> Option<ModuleId> {
         let stem = file.with_extension("");
         let root = self.root();
-        self.search(
-            root,
-            |tree, parent, item| {
-                let name = ident_text(&item.ident);
-                exhaustive
-                    || item.content.is_some()
-                    || stem.iter().any(|part| *part == *name)
-                    || tree.explicit_path(parent, item).is_some()
-            },
-            |tree, module| {
-                tree.sources.path(tree.file(module)).is_some_and(|path| same_file(path, file))
-            },
-        )
+        let may_lead_to_file = |tree: &Self, parent: ModuleId, item: &syn::ItemMod| {
+            let name = ident_text(&item.ident);
+            exhaustive
+                || item.content.is_some()
+                || stem.iter().any(|part| *part == *name)
+                || tree.explicit_path(parent, item).is_some()
+        };
+        let has_file = |tree: &Self, module: ModuleId| {
+            tree.sources.path(tree.file(module)).is_some_and(|path| same_file(path, file))
+        };
+        self.search(root, may_lead_to_file, has_file)
     }
 
     /// Whether the crate includes generated code by one of these names, with `include_service!`,
@@ -43,9 +41,21 @@ impl Modules {
         if let Some(known) = self.included.get(output) {
             return *known;
         }
-        let is_inclusion = |tree: &Self, module, item: &Item| match item {
+        let has_inclusion = |tree: &Self, module: ModuleId| {
+            tree.items(module).iter().any(|item| tree.is_inclusion(module, item, names, output))
+        };
+        let root = self.root();
+        let is_included = self.search(root, |_, _, _| true, has_inclusion).is_some();
+        self.included.insert(output.to_owned(), is_included);
+        is_included
+    }
+
+    /// Whether an item of `module` includes the generated file `output`, which has these `names`.
+    fn is_inclusion(&self, module: ModuleId, item: &Item, names: &[&str], output: &Path) -> bool {
+        match item {
             Item::Macro(item) => {
                 let text = item.mac.tokens.to_string();
+                // Every second piece between quotes is the content of a string literal.
                 let mut literals = text.split('"').skip(1).step_by(2);
                 literals.any(|literal| {
                     let name = literal.trim_start_matches('/').trim_end_matches(".rs");
@@ -53,22 +63,17 @@ impl Modules {
                 })
             }
             Item::Mod(item) => {
-                tree.explicit_path(module, item).is_some_and(|path| same_file(&path, output))
+                self.explicit_path(module, item).is_some_and(|path| same_file(&path, output))
             }
             _ => false,
-        };
-        let has_inclusion = |tree: &Self, module| {
-            tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
-        };
-        let root = self.root();
-        let found = self.search(root, |_, _, _| true, has_inclusion).is_some();
-        *self.included.entry(output.to_owned()).or_insert(found)
+        }
     }
 
     /// Whether the generated code is compiled. A crate may use only the document.
     pub(crate) fn compiles_output(&mut self) -> bool {
         let compiled = self.compiled.unwrap_or_else(|| self.includes_output());
-        *self.compiled.insert(compiled)
+        self.compiled = Some(compiled);
+        compiled
     }
 
     /// Whether the crate includes the file that is generated for the service.
@@ -154,22 +159,15 @@ impl Modules {
         if self.resolve_path(root, path, Namespace::Values, 0).is_some() {
             return None;
         }
-        let may_supply = |item: &Item| match item {
-            Item::Macro(item) => has_ident(item.mac.tokens.clone(), name),
-            // An attribute macro may derive another function from this one.
-            Item::Fn(item) => {
-                name.contains(&ident_text(&item.sig.ident))
-                    && item.attrs.iter().any(|attribute| !attribute.path().is_ident("doc"))
-            }
-            _ => matches!(item, Item::ForeignMod(_)),
-        };
+
+        // Neither the module nor any module that its globs lead to may have a hidden declaration.
         let mut seen = BTreeSet::from([home]);
         let mut pending = vec![home];
         while let Some(id) = pending.pop() {
             let module = &self.modules[id.0];
             if module.file.is_none()
                 || self.may_declare(id, name)
-                || module.items.iter().any(|item| may_supply(item))
+                || module.items.iter().any(|item| may_supply_function(item, name))
             {
                 return None;
             }
@@ -178,18 +176,34 @@ impl Modules {
         Some(home)
     }
 
+    /// Whether a module may have a name that a lookup didn't find: through a macro, a file with an
+    /// error, a disabled item, a broken import, or a glob import from a module that isn't read.
     fn may_declare(&self, module: ModuleId, name: &str) -> bool {
         let module = &self.modules[module.0];
         let has_macro = module.items.iter().any(|item| {
             let Item::Macro(item) = &**item else { return false };
-            let name = item.mac.path.segments.last();
-            name.is_none_or(|name| !PLAIN_MACROS.iter().any(|plain| name.ident == plain))
+            let Some(called) = item.mac.path.segments.last() else { return true };
+            !PLAIN_MACROS.iter().any(|plain| called.ident == plain)
         });
         has_macro
             || module.error.is_some()
             || module.disabled.contains(name)
             || module.bindings.contains_key(name)
             || module.globs.keys().any(|source| self.modules[source.0].file.is_none())
+    }
+}
+
+/// Whether an item may declare the function `name` in a way that name resolution doesn't see.
+fn may_supply_function(item: &Item, name: &str) -> bool {
+    match item {
+        Item::Macro(item) => has_ident(item.mac.tokens.clone(), name),
+        // An attribute macro may derive another function from this one.
+        Item::Fn(item) => {
+            name.contains(&ident_text(&item.sig.ident))
+                && item.attrs.iter().any(|attribute| !attribute.path().is_ident("doc"))
+        }
+        Item::ForeignMod(_) => true,
+        _ => false,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Helpers that parse a file, and that read single pieces of syntax.
 
 use syn::spanned::Spanned;
-use syn::{Attribute, Item};
+use syn::{Attribute, ImplItem, Item};
 
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::ident_text;
@@ -78,26 +78,44 @@ pub(crate) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagn
 /// Returns the offset at which nesting is deep enough to overflow the parser's stack. Brackets in
 /// strings and comments count too, which is harmless at this depth.
 fn too_deep(text: &str) -> Option<usize> {
-    const DEEPEST: usize = 100;
-    let mut depth = 0_usize;
-    let mut angles = 0_usize;
-    let mut signs = 0_usize;
-    let mut before = 0;
+    const MAX_NESTING: usize = 100;
+    // Comments often contain long rows of `-` or `*`.
+    const MAX_PREFIX_OPERATORS: usize = 10 * MAX_NESTING;
+
+    let mut brackets = 0_usize;
+    // A `<` may be a comparison that is never closed, so other brackets and `;` reset this count.
+    let mut angle_brackets = 0_usize;
+    // Each operator in a row such as `&&&x` nests the expression one level deeper.
+    let mut prefix_operators = 0_usize;
+    let mut previous = 0;
     for (at, byte) in text.bytes().enumerate() {
-        signs = if matches!(byte, b'&' | b'*' | b'!' | b'-') { signs + 1 } else { 0 };
+        let is_prefix_operator = matches!(byte, b'&' | b'*' | b'!' | b'-');
+        prefix_operators = if is_prefix_operator { prefix_operators + 1 } else { 0 };
         match byte {
-            b'(' | b'[' | b'{' => (depth, angles) = (depth + 1, 0),
-            b')' | b']' | b'}' => (depth, angles) = (depth.saturating_sub(1), 0),
-            b'<' => angles += 1,
-            b'>' if before != b'-' && before != b'=' => angles = angles.saturating_sub(1),
-            b';' => angles = 0,
+            b'(' | b'[' | b'{' => {
+                brackets += 1;
+                angle_brackets = 0;
+            }
+            b')' | b']' | b'}' => {
+                brackets = brackets.saturating_sub(1);
+                angle_brackets = 0;
+            }
+            b'<' => angle_brackets += 1,
+            // `->` and `=>` close nothing.
+            b'>' if previous != b'-' && previous != b'=' => {
+                angle_brackets = angle_brackets.saturating_sub(1);
+            }
+            b';' => angle_brackets = 0,
             _ => {}
         }
-        // Comments often contain long rows of `-` or `*`.
-        if depth > DEEPEST || angles > DEEPEST || signs > 10 * DEEPEST {
+
+        if brackets > MAX_NESTING
+            || angle_brackets > MAX_NESTING
+            || prefix_operators > MAX_PREFIX_OPERATORS
+        {
             return Some(at);
         }
-        before = byte;
+        previous = byte;
     }
     None
 }
@@ -129,23 +147,36 @@ pub(super) fn forbidden_lints(attributes: &[Attribute]) -> Vec<String> {
 
 /// Returns the name of the type if this is an `impl` of `Serialize` or `Deserialize`.
 pub(super) fn implements_serde(item: &syn::ItemImpl) -> Option<String> {
-    let (path, _) = item.trait_.as_ref()?;
-    let name = &path.segments.last()?.ident;
-    let syn::Type::Path(ty) = &*item.self_ty else { return None };
-    let ours = name == "Serialize" || name == "Deserialize";
-    ty.path.segments.last().filter(|_| ours).map(|segment| ident_text(&segment.ident))
+    let (trait_path, _) = item.trait_.as_ref()?;
+    let trait_name = &trait_path.segments.last()?.ident;
+    if trait_name != "Serialize" && trait_name != "Deserialize" {
+        return None;
+    }
+    self_type_name(item)
 }
 
 /// Returns the type's name and context if this is an `impl` of garde's `Validate`, under any name.
 pub(super) fn implements_validate(item: &syn::ItemImpl) -> Option<(String, Option<syn::Path>)> {
-    let syn::Type::Path(ty) = &*item.self_ty else { return None };
-    let is_method = |member: &_| matches!(member, syn::ImplItem::Fn(method) if method.sig.ident == "validate_into");
-    let context = |member: &_| match member {
-        syn::ImplItem::Type(syn::ImplItemType { ty: syn::Type::Path(ty), .. }) => {
-            Some(ty.path.clone())
-        }
-        _ => None,
+    // The trait may be imported under another name, so it is recognised by its method.
+    let is_validate_into = |member: &ImplItem| match member {
+        ImplItem::Fn(method) => method.sig.ident == "validate_into",
+        _ => false,
     };
-    (item.trait_.is_some() && item.items.iter().any(is_method))
-        .then(|| Some((segments_of(&ty.path).pop()?, item.items.iter().find_map(context))))?
+    if item.trait_.is_none() || !item.items.iter().any(is_validate_into) {
+        return None;
+    }
+
+    let type_name = self_type_name(item)?;
+    // `Context` is the trait's only associated type. `()` is no path, and so gives `None`.
+    let context = item.items.iter().find_map(|member| match member {
+        ImplItem::Type(syn::ImplItemType { ty: syn::Type::Path(ty), .. }) => Some(ty.path.clone()),
+        _ => None,
+    });
+    Some((type_name, context))
+}
+
+/// Returns the name of the type that an `impl` block is for, if that type is a path.
+fn self_type_name(item: &syn::ItemImpl) -> Option<String> {
+    let syn::Type::Path(ty) = &*item.self_ty else { return None };
+    Some(ident_text(&ty.path.segments.last()?.ident))
 }

@@ -15,19 +15,27 @@ impl Modules {
         let is_set = |name: &str| std::env::var_os(name).is_some();
         let mut cfg = Cfg { for_tables: true, ..Cfg::default() };
         let mut options = manifest.constant_cfgs();
+
         let has_target = is_set("CARGO_CFG_TARGET_ARCH");
         if !has_target {
-            let target = [("arch", ARCH), ("family", FAMILY), ("os", OS)];
-            options.extend(target.map(|(key, value)| format!("target_{key} = {value:?}")));
-            options.extend([FAMILY.to_owned()]);
+            for (key, value) in [("arch", ARCH), ("family", FAMILY), ("os", OS)] {
+                options.push(format!("target_{key} = {value:?}"));
+            }
+            // The family is also an option of its own, as in `cfg(unix)`.
+            options.push(FAMILY.to_owned());
         }
-        if !(has_target && is_set("OUT_DIR")) {
+
+        let is_build_script = has_target && is_set("OUT_DIR");
+        if !is_build_script {
             cfg.features = Features::Variables;
-            let defaults = manifest.default_features().into_iter();
-            options.extend(
-                defaults.filter(|name| !is_set(&cfg::variable("FEATURE", name))).map(cfg::feature),
-            );
+            for feature in manifest.default_features() {
+                // The user may set cargo's variable of a feature to 1 or 0, which then decides.
+                if !is_set(&cfg::variable("FEATURE", feature)) {
+                    options.push(cfg::feature(feature));
+                }
+            }
         }
+
         cfg.options = options.into_iter().map(|option| (option, true)).collect();
         self.cfg = Some(cfg);
     }

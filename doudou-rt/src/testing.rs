@@ -166,9 +166,12 @@ fn receive(request: &mut Request<Body>) {
     set_length(length, request.headers_mut());
 }
 
+/// Adds `content-length` to a response whose status allows a body, if the length is known.
 fn announce_length(response: &mut Response) {
-    let has_body = !response.status().is_informational() && response.status() != 204;
-    let length = response.body().size_hint().exact().filter(|_| has_body);
+    if response.status().is_informational() || response.status() == 204 {
+        return;
+    }
+    let length = response.body().size_hint().exact();
     set_length(length, response.headers_mut());
 }
 

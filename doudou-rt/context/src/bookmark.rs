@@ -41,6 +41,7 @@ pub struct Bookmark(u64);
 impl Bookmark {
     /// Returns a new bookmark, which covers all commits so far.
     pub fn now() -> Self {
+        // It must not be 0, which `PROCESS` uses for "none".
         Self(random() | 1)
     }
 
@@ -54,9 +55,12 @@ impl Bookmark {
     /// Returns the bookmark of a caller, or else that of the process.
     #[inline]
     pub fn of_caller(caller: Option<&Caller>) -> Option<Self> {
-        match caller {
-            Some(caller) => caller.state().bookmark,
-            None => Some(Self(PROCESS.load(SeqCst))).filter(|bookmark| bookmark.0 != 0),
+        if let Some(caller) = caller {
+            return caller.state().bookmark;
+        }
+        match PROCESS.load(SeqCst) {
+            0 => None,
+            number => Some(Self(number)),
         }
     }
 }
@@ -166,19 +170,25 @@ impl Caller {
 ///
 /// It has the two servers that were read last, the latest first, each with the end of its last read.
 #[derive(Debug, Default)]
-pub struct ReadHistory(Mutex<[Option<(usize, Instant)>; 2]>);
+pub struct ReadHistory(Mutex<[Option<LastRead>; 2]>);
+
+#[derive(Debug, Clone, Copy)]
+struct LastRead {
+    server: usize,
+    ended_at: Instant,
+}
 
 impl ReadHistory {
     /// Notes that a read has just ended. `server` is any number that identifies its server.
     pub fn add(&self, server: usize) {
         let mut reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let other = reads.iter().flatten().find(|read| read.0 != server).copied();
-        *reads = [Some((server, Instant::now())), other];
+        let elsewhere = reads.iter().flatten().find(|read| read.server != server).copied();
+        *reads = [Some(LastRead { server, ended_at: Instant::now() }), elsewhere];
     }
 
     /// Returns the end of the last read on another server. `server` needs the commits up to then.
     pub fn last_elsewhere(&self, server: usize) -> Option<Instant> {
         let reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        reads.iter().flatten().find(|read| read.0 != server).map(|read| read.1)
+        reads.iter().flatten().find(|read| read.server != server).map(|read| read.ended_at)
     }
 }

@@ -64,9 +64,13 @@ impl Current {
     pub fn deadline(headers: &HeaderMap) -> Option<Instant> {
         let of_current = CURRENT.try_with(|current| {
             let current = current.try_borrow().ok()?;
-            current.is_known().then_some(current.deadline)
+            if current.is_known() { Some(current.deadline) } else { None }
         });
-        of_current.ok().flatten().unwrap_or_else(|| deadline::of(headers))
+        match of_current {
+            // The current request decides, even if it has no deadline.
+            Ok(Some(deadline)) => deadline,
+            Ok(None) | Err(_) => deadline::of(headers),
+        }
     }
 
     /// Returns the deadline of the current request.

@@ -18,15 +18,21 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 #[cold]
 pub fn of(headers: &HeaderMap) -> Option<Instant> {
     let mut lines = headers.get_all(X_REQUEST_TIMEOUT).iter();
-    let (line, None) = (lines.next()?, lines.next()) else { return None };
+    let line = lines.next()?;
+    if lines.next().is_some() {
+        return None;
+    }
     let digits = line.as_bytes();
     if digits.is_empty() || !digits.iter().all(u8::is_ascii_digit) {
         return None;
     }
-    let time = digits
-        .iter()
-        .fold(0_u64, |time, digit| time.saturating_mul(10).saturating_add(u64::from(digit - b'0')));
-    Some(Instant::now() + Duration::from_millis(time).min(MAX_TIMEOUT))
+
+    // Unlike `parse`, this accepts a number of any length.
+    let mut millis = 0_u64;
+    for digit in digits {
+        millis = millis.saturating_mul(10).saturating_add(u64::from(digit - b'0'));
+    }
+    Some(Instant::now() + Duration::from_millis(millis).min(MAX_TIMEOUT))
 }
 
 #[cfg(test)]

@@ -1,16 +1,20 @@
-//! Makes a value that of the thread for a while.
+//! Swaps a value into a thread-local while a closure runs.
 
 /// Runs `work` between two calls of `swap`. The second one also happens after a panic.
 #[inline]
 pub(crate) fn during<V, T>(value: &mut V, swap: impl Fn(&mut V), work: impl FnOnce() -> T) -> T {
-    struct Swapped<'a, V, F: Fn(&mut V)>(&'a mut V, F);
-    impl<V, F: Fn(&mut V)> Drop for Swapped<'_, V, F> {
+    struct SwapOnDrop<'a, V, F: Fn(&mut V)> {
+        value: &'a mut V,
+        swap: F,
+    }
+    impl<V, F: Fn(&mut V)> Drop for SwapOnDrop<'_, V, F> {
         #[inline]
         fn drop(&mut self) {
-            self.1(self.0);
+            (self.swap)(self.value);
         }
     }
+
     swap(value);
-    let _swapped = Swapped(value, swap);
+    let _swap_back = SwapOnDrop { value, swap };
     work()
 }

@@ -46,7 +46,10 @@ impl TraceContext {
     /// ignored.
     pub fn from_headers(headers: &HeaderMap) -> Option<Self> {
         let mut lines = headers.get_all(TRACEPARENT).iter();
-        let (line, None) = (lines.next()?, lines.next()) else { return None };
+        let line = lines.next()?;
+        if lines.next().is_some() {
+            return None;
+        }
         let (trace, parent, flags) = traceparent(line.as_bytes())?;
         Some(Self { trace, parent, flags, state: tracestate(headers), recorded: false })
     }
@@ -61,15 +64,11 @@ impl TraceContext {
     ) -> Option<Self> {
         let trace = u128::from_be_bytes(trace);
         let parent = u64::from_be_bytes(span);
+        if trace == 0 || parent == 0 {
+            return None;
+        }
         let flags = flags & KNOWN_FLAGS;
-        let recorded = true;
-        (trace != 0 && parent != 0).then_some(Self {
-            trace: TraceId(trace),
-            parent: SpanId(parent),
-            flags,
-            state,
-            recorded,
-        })
+        Some(Self { trace: TraceId(trace), parent: SpanId(parent), flags, state, recorded: true })
     }
 
     /// Returns the supported trace flags.
@@ -185,22 +184,27 @@ impl fmt::Display for SpanId {
 
 /// Parses `version-trace-parent-flags`. Future versions may append fields.
 fn traceparent(text: &[u8]) -> Option<(TraceId, SpanId, u8)> {
+    // The four fields have 2, 32, 16 and 2 digits, and a dash stands between them.
     let (known, rest) = text.split_at_checked(55)?;
     let version = hex(&known[..2])?;
-    let has_form = [2, 35, 52].iter().all(|&at| known[at] == b'-');
-    let is_whole = match version {
+    let has_dashes = [2, 35, 52].iter().all(|&at| known[at] == b'-');
+    let is_valid_for_version = match version {
         0 => rest.is_empty(),
+        // The specification forbids this version.
         0xff => false,
         _ => rest.first().is_none_or(|&byte| byte == b'-'),
     };
+    if !has_dashes || !is_valid_for_version {
+        return None;
+    }
+
     let trace = hex(&known[3..35])?;
     let parent = u64::try_from(hex(&known[36..52])?).ok()?;
     let flags = u8::try_from(hex(&known[53..])?).ok()?;
-    (has_form && is_whole && trace != 0 && parent != 0).then_some((
-        TraceId(trace),
-        SpanId(parent),
-        flags & KNOWN_FLAGS,
-    ))
+    if trace == 0 || parent == 0 {
+        return None;
+    }
+    Some((TraceId(trace), SpanId(parent), flags & KNOWN_FLAGS))
 }
 
 /// Parses hexadecimal digits. The specification allows only lower case.
@@ -220,31 +224,40 @@ fn tracestate(headers: &HeaderMap) -> Option<HeaderValue> {
     let mut lines = headers.get_all(TRACESTATE).iter();
     let first = lines.next()?;
     let Some(second) = lines.next() else {
-        return is_state(first.to_str().ok()?).then(|| first.clone());
+        let text = first.to_str().ok()?;
+        return if is_state(text) { Some(first.clone()) } else { None };
     };
     let mut joined = format!("{},{}", first.to_str().ok()?, second.to_str().ok()?);
     for line in lines {
         joined.push(',');
         joined.push_str(line.to_str().ok()?);
     }
-    HeaderValue::try_from(&joined).ok().filter(|_| is_state(&joined))
+    if !is_state(&joined) {
+        return None;
+    }
+    HeaderValue::try_from(&joined).ok()
 }
 
+/// Whether `text` is a valid `tracestate`: a list of `key=value` members with distinct keys.
 fn is_state(text: &str) -> bool {
     let members: Vec<&str> = text
         .split(',')
         .map(|member| member.trim_matches([' ', '\t']))
         .filter(|member| !member.is_empty())
         .collect();
+    if members.is_empty() || members.len() > MAX_MEMBERS {
+        return false;
+    }
+
     let mut keys = Vec::new();
-    (1..=MAX_MEMBERS).contains(&members.len())
-        && members.iter().all(|member| {
-            member.split_once('=').is_some_and(|(key, value)| {
-                let is_new = !keys.contains(&key);
-                keys.push(key);
-                is_new && is_key(key) && is_value(value)
-            })
-        })
+    for member in members {
+        let Some((key, value)) = member.split_once('=') else { return false };
+        if keys.contains(&key) || !is_key(key) || !is_value(value) {
+            return false;
+        }
+        keys.push(key);
+    }
+    true
 }
 
 /// Whether `key` is valid by Trace Context Level 2, which admits all keys of Level 1.

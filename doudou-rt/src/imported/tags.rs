@@ -45,15 +45,19 @@ impl<'de, T> Visitor<'de> for Tagged<'_, T> {
 
     fn visit_map<A: MapAccess<'de>>(self, members: A) -> Result<T, A::Error> {
         let mut members = Map::deserialize(MapAccessDeserializer::new(members))?;
-        let found = members.get(self.tag).ok_or_else(|| Error::missing_field(self.tag))?;
-        let Some(name) = self.known.iter().find(|known| found == **known) else {
+        let sent_name = members.get(self.tag).ok_or_else(|| Error::missing_field(self.tag))?;
+        let Some(name) = self.known.iter().find(|known| sent_name == **known) else {
             return Ok((self.unknown)(members.into()));
         };
         members.remove(self.tag);
+
         // A variant without fields is read from its name alone.
-        decode(&Value::from(*name), 0, self.read)
-            .or_else(|_| decode(&Value::from_iter([(*name, members)]), 1, self.read))
-            .map_err(Error::custom)
+        if let Ok(variant) = decode(&Value::from(*name), 0, self.read) {
+            return Ok(variant);
+        }
+        // The input has no member with the variant's name, so an error's pointer skips that.
+        let externally_tagged = Value::from_iter([(*name, members)]);
+        decode(&externally_tagged, 1, self.read).map_err(Error::custom)
     }
 }
 
@@ -72,6 +76,7 @@ pub fn write_tagged<S: Serializer>(
             Some((name, Value::Object(members))) => (name.into(), members),
             _ => return Err(serde::ser::Error::custom("a tagged variant must be an object")),
         },
+        // A variant without fields is written as its name alone.
         name => (name, Map::new()),
     };
     members.remove(tag);

@@ -19,6 +19,17 @@ enum Counting {
     Kept,
 }
 
+/// How well a candidate fits a value. The fields are compared in this order, and greater is better.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Score {
+    /// The number of values that it keeps, by [`Counting::Kept`].
+    kept: usize,
+    /// Whether it was read without making up an empty list or map.
+    is_complete: bool,
+    /// The number of values that it keeps, by [`Counting::Typed`].
+    typed: usize,
+}
+
 thread_local! {
     static CHOOSING: Cell<bool> = const { Cell::new(false) };
     /// Whether the current candidate made up an empty list or map.
@@ -27,17 +38,20 @@ thread_local! {
 }
 
 /// Restores a thread-local value when it is dropped.
-struct Restore<T: Copy + 'static>(&'static LocalKey<Cell<T>>, T);
+struct Restore<T: Copy + 'static> {
+    key: &'static LocalKey<Cell<T>>,
+    previous: T,
+}
 
 impl<T: Copy> Restore<T> {
     fn set(key: &'static LocalKey<Cell<T>>, value: T) -> Self {
-        Self(key, key.replace(value))
+        Self { key, previous: key.replace(value) }
     }
 }
 
 impl<T: Copy> Drop for Restore<T> {
     fn drop(&mut self) {
-        self.0.set(self.1);
+        self.key.set(self.previous);
     }
 }
 
@@ -68,30 +82,38 @@ pub fn write_unknown<S: Serializer>(value: &Value, to: S) -> Result<S::Ok, S::Er
 /// Returns `None` if no variant keeps anything.
 pub fn choose<T: Serialize>(value: &Value, variants: &[fn(&Value) -> Option<T>]) -> Option<T> {
     let _choosing = Restore::set(&CHOOSING, true);
-    let all = kept(value, value);
-    let count = |candidate: &T, counting| {
-        let _counting = Restore::set(&COUNTING, Some(counting));
-        serde_json::to_value(candidate).map_or(0, |written| kept(value, &written))
-    };
-    let mut best = None;
+    let total = kept(value, value);
     let made_up_before = MADE_UP.get();
+
+    let mut best: Option<(Score, T)> = None;
     for read in variants {
         MADE_UP.set(false);
         let Some(candidate) = read(value) else { continue };
         let is_complete = !MADE_UP.get();
-        let typed = count(&candidate, Counting::Typed);
-        if is_complete && typed == all {
-            best = Some(((all, true, all), candidate));
+        let typed = kept_by(&candidate, value, Counting::Typed);
+        if is_complete && typed == total {
+            best = Some((Score { kept: total, is_complete, typed }, candidate));
             break;
         }
-        let score = (count(&candidate, Counting::Kept), is_complete, typed);
+
+        let score = Score { kept: kept_by(&candidate, value, Counting::Kept), is_complete, typed };
         // The value itself counts as one.
-        if (score.0 > 1 || score.0 == all) && best.as_ref().is_none_or(|(best, _)| score > *best) {
+        let keeps_anything = score.kept > 1 || score.kept == total;
+        if keeps_anything && best.as_ref().is_none_or(|(best_score, _)| score > *best_score) {
             best = Some((score, candidate));
         }
     }
-    MADE_UP.set(made_up_before || best.as_ref().is_some_and(|(score, _)| !score.1));
+
+    // For an enclosing union, only the chosen candidate counts.
+    let best_made_up = best.as_ref().is_some_and(|(score, _)| !score.is_complete);
+    MADE_UP.set(made_up_before || best_made_up);
     best.map(|(_, candidate)| candidate)
+}
+
+/// Counts the values in `value` that `candidate` writes again. It is 0 if writing fails.
+fn kept_by<T: Serialize>(candidate: &T, value: &Value, counting: Counting) -> usize {
+    let _counting = Restore::set(&COUNTING, Some(counting));
+    serde_json::to_value(candidate).map_or(0, |written| kept(value, &written))
 }
 
 /// Counts the values in `read`, including itself, that `written` still has. `null` doesn't count,
@@ -106,6 +128,7 @@ fn kept(read: &Value, written: &Value) -> usize {
             1 + read.iter().zip(written).map(|(read, written)| kept(read, written)).sum::<usize>()
         }
         (Value::Number(read), Value::Number(written)) => {
+            // Large integers that differ may be equal as floats, so both forms are compared.
             let integer = |number: &serde_json::Number| {
                 number.as_i128().or(number.as_f64().map(|float| float as i128))
             };

@@ -15,19 +15,25 @@ pub(super) fn deserialize<'de, T: DeserializeOwned, D: Deserializer<'de>>(
         // Decimals read numbers anyway, and a `Value` would round them.
         return T::deserialize(deserializer);
     }
+
     let sent = Value::deserialize(deserializer)?;
-    let read = |respell: &dyn Fn(&Value) -> Result<Value, &'static str>| {
-        let strict = each_scalar(&sent, respell).map_err(serde_json::Error::custom)?;
-        T::deserialize(strict)
-    };
-    let value = if format == Format::LongAsString {
-        read(&|scalar| Ok(integer(scalar)))
+    let value: serde_json::Result<T> = if format == Format::LongAsString {
+        read_respelled(&sent, &|scalar| Ok(integer(scalar)))
     } else {
         // Each of chrono's two types refuses the layout of the other.
-        read(&|scalar| time(format, scalar, WITHOUT_OFFSET))
-            .or_else(|_| read(&|scalar| time(format, scalar, WITH_OFFSET)))
+        read_respelled(&sent, &|scalar| time(format, scalar, WITHOUT_OFFSET))
+            .or_else(|_| read_respelled(&sent, &|scalar| time(format, scalar, WITH_OFFSET)))
     };
     value.map_err(Error::custom)
+}
+
+/// Reads a `T` from a copy of `sent` in which `respell` has replaced each scalar.
+fn read_respelled<T: DeserializeOwned>(
+    sent: &Value,
+    respell: &dyn Fn(&Value) -> Result<Value, &'static str>,
+) -> serde_json::Result<T> {
+    let respelled = each_scalar(sent, respell).map_err(serde_json::Error::custom)?;
+    T::deserialize(respelled)
 }
 
 fn each_scalar(
@@ -45,14 +51,28 @@ fn each_scalar(
 /// Returns the number in a string. Any other value is left for the type to judge.
 fn integer(sent: &Value) -> Value {
     let text = sent.as_str().unwrap_or_default().trim();
-    let signed = text.parse::<i64>().map(Value::from);
-    signed.or_else(|_| text.parse::<u64>().map(Value::from)).unwrap_or_else(|_| sent.clone())
+    if let Ok(signed) = text.parse::<i64>() {
+        return signed.into();
+    }
+    if let Ok(unsigned) = text.parse::<u64>() {
+        return unsigned.into();
+    }
+    sent.clone()
 }
 
+/// Respells a time in `layout`.
 fn time(format: Format, sent: &Value, layout: &str) -> Result<Value, &'static str> {
     // In this format, a number is known to count milliseconds, however small it is.
-    let millis = sent.as_i64().filter(|_| format == Format::Timestamp);
-    let json = millis.and_then(times::utc_json).unwrap_or_else(|| sent.to_string());
-    let json = times::respelled_json(&json, layout).transpose()?.unwrap_or(json);
+    let mut json = if format == Format::Timestamp
+        && let Some(millis) = sent.as_i64()
+        && let Some(utc) = times::utc_json(millis)
+    {
+        utc
+    } else {
+        sent.to_string()
+    };
+    if let Some(respelled) = times::respelled_json(&json, layout) {
+        json = respelled?;
+    }
     serde_json::from_str(&json).or(Err("this is no time"))
 }

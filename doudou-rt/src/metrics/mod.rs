@@ -42,12 +42,18 @@ const UNMATCHED: [&str; 2] = ["unmatched", "any"];
 pub(crate) struct Metrics {
     registry: Registry,
     /// One entry per route, plus a last one for unmatched requests.
-    routes: Box<[(IntCounter, Histogram)]>,
+    routes: Box<[RouteSeries]>,
     by_status: IntCounterVec,
     overloaded: IntCounterVec,
     /// Counters for the statuses 100 to 999, created on first use.
     statuses: Box<[OnceLock<IntCounter>]>,
     connections: IntGauge,
+}
+
+/// The series of one route.
+struct RouteSeries {
+    requests: IntCounter,
+    times: Histogram,
 }
 
 impl Metrics {
@@ -87,7 +93,8 @@ impl Metrics {
         // `with_label_values` would panic on invalid buckets.
         let series = |labels: [&str; 2]| -> prometheus::Result<_> {
             let times = times.get_metric_with_label_values(&labels)?;
-            Ok((requests.get_metric_with_label_values(&labels)?, times))
+            let requests = requests.get_metric_with_label_values(&labels)?;
+            Ok(RouteSeries { requests, times })
         };
         Ok(Self {
             registry,
@@ -109,10 +116,10 @@ impl Metrics {
 
     /// Counts a request of the route with this index.
     pub(crate) fn observe(&self, route: usize, status: StatusCode, elapsed: Duration) {
-        let last = self.routes.last();
-        if let Some((requests, times)) = self.routes.get(route).or(last) {
-            requests.inc();
-            times.observe(elapsed.as_secs_f64());
+        let unmatched = self.routes.last();
+        if let Some(series) = self.routes.get(route).or(unmatched) {
+            series.requests.inc();
+            series.times.observe(elapsed.as_secs_f64());
         }
         if let Some(counter) = self.statuses.get(usize::from(status.as_u16() - 100)) {
             counter.get_or_init(|| self.by_status.with_label_values(&[status.as_str()])).inc();

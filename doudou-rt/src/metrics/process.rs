@@ -60,7 +60,7 @@ impl Process {
         for (name, help, value) in [
             ("process_threads", "Threads of the process.", usage.threads),
             ("process_resident_memory_bytes", "Resident memory size, in bytes.", usage.resident),
-            ("process_virtual_memory_bytes", "Virtual memory size, in bytes.", usage.taken),
+            ("process_virtual_memory_bytes", "Virtual memory size, in bytes.", usage.virtual_size),
             ("process_open_fds", "Open file descriptors.", usage.open_files),
             ("process_max_fds", "The largest number of open file descriptors.", usage.max_files),
         ] {
@@ -91,7 +91,7 @@ struct Usage {
     start: f64,
     threads: f64,
     resident: f64,
-    taken: f64,
+    virtual_size: f64,
     open_files: f64,
     max_files: f64,
 }
@@ -110,15 +110,12 @@ impl Usage {
     fn parse(stat: &str, status: &str, limits: &str, open_files: f64) -> Option<Self> {
         // The second field is the program name in parentheses, and may contain parentheses itself.
         let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+        // `number` is a field's number in proc(5). The first one after the name is 3.
         let ticks = |number: usize| fields.get(number - 3)?.parse::<f64>().ok();
         let user = ticks(14)?;
         let system = ticks(15)?;
         let start = ticks(22)?;
-        let of_status = |name: &str| {
-            let line =
-                status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
-            line.split_whitespace().next()?.parse::<f64>().ok()
-        };
+
         let max_files = limits.lines().find_map(|line| line.strip_prefix("Max open files"))?;
         let max_files = match max_files.split_whitespace().next()? {
             "unlimited" => f64::INFINITY,
@@ -127,13 +124,19 @@ impl Usage {
         Some(Self {
             cpu: (user + system) / TICKS,
             start: start / TICKS,
-            threads: of_status("Threads")?,
-            resident: of_status("VmRSS")? * 1_024.0,
-            taken: of_status("VmSize")? * 1_024.0,
+            threads: status_number(status, "Threads")?,
+            resident: status_number(status, "VmRSS")? * 1_024.0,
+            virtual_size: status_number(status, "VmSize")? * 1_024.0,
             open_files,
             max_files,
         })
     }
+}
+
+/// Returns the number in a line of `/proc/self/status`, such as `VmRSS: 6000 kB`.
+fn status_number(status: &str, name: &str) -> Option<f64> {
+    let value = status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
+    value.split_whitespace().next()?.parse().ok()
 }
 
 /// Returns the boot time, in seconds since the epoch.
@@ -170,7 +173,7 @@ mod tests {
             start: 10.0,
             threads: 5.0,
             resident: 6_144_000.0,
-            taken: 270_000_128.0,
+            virtual_size: 270_000_128.0,
             open_files: 9.0,
             max_files: 1_024.0,
         };

@@ -44,7 +44,7 @@ impl Mock {
 
     fn response(&self, method: &str, status: &str) -> &Value {
         value::responses(&self.document, method)
-            .and_then(|all| all.get(status))
+            .and_then(|responses| responses.get(status))
             .unwrap_or(&Value::Null)
     }
 

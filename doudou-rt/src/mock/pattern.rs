@@ -1,11 +1,11 @@
 //! Generates strings that match a regular expression.
 
-use regex_syntax::hir::{Class, Hir, HirKind, Look};
+use regex_syntax::hir::{Class, Hir, HirKind, Look, Repetition};
 
 use super::random::Random;
 
-/// Maximum count for an unbounded repetition.
-const MOST: u32 = 4;
+/// Maximum number of random repetitions beyond the required ones.
+const MAX_OPTIONAL: u32 = 4;
 
 /// Maximum length of a generated string, in bytes.
 const LONGEST: usize = 4096;
@@ -38,6 +38,7 @@ struct Text {
 }
 
 impl Text {
+    /// Appends a match of `expression`. Returns `None` if none can follow the text so far.
     fn push(&mut self, expression: &Hir, random: &mut Random) -> Option<()> {
         match expression.kind() {
             HirKind::Empty => {}
@@ -46,33 +47,48 @@ impl Text {
                 let c = one_of(class, random)?;
                 self.push_str(c.encode_utf8(&mut [0; 4]))?;
             }
-            HirKind::Look(Look::Start) => self.text.is_empty().then_some(())?,
+            HirKind::Look(Look::Start) if self.text.is_empty() => {}
             HirKind::Look(Look::End) => self.ended = true,
             HirKind::Look(_) => return None,
             HirKind::Repetition(repetition) => {
-                let most = repetition.max.unwrap_or(repetition.min.saturating_add(MOST));
-                let choices = most.saturating_sub(repetition.min).min(MOST);
-                let mut more = random.below(u64::from(choices) + 1) as u32;
-                if let Some(extra) = &mut self.extra {
-                    more = repetition.max.map_or(*extra, |max| (max - repetition.min).min(*extra));
-                    *extra -= more;
-                }
-                for _ in 0..repetition.min.saturating_add(more) {
+                let optional = self.optional_count(repetition, random);
+                for _ in 0..repetition.min.saturating_add(optional) {
                     self.push(&repetition.sub, random)?;
                 }
             }
             HirKind::Capture(capture) => self.push(&capture.sub, random)?,
             HirKind::Concat(parts) => parts.iter().try_for_each(|part| self.push(part, random))?,
             HirKind::Alternation(parts) => {
-                self.push(parts.get(random.below(parts.len() as u64) as usize)?, random)?;
+                let index = random.below(parts.len() as u64) as usize;
+                self.push(parts.get(index)?, random)?;
             }
         }
         Some(())
     }
 
+    /// Returns how often to repeat beyond the minimum: as much of `extra` as the repetition allows,
+    /// or else a random number of times.
+    fn optional_count(&mut self, repetition: &Repetition, random: &mut Random) -> u32 {
+        let max = repetition.max.unwrap_or(repetition.min.saturating_add(MAX_OPTIONAL));
+        let max_optional = max.saturating_sub(repetition.min).min(MAX_OPTIONAL);
+        let random_count = random.below(u64::from(max_optional) + 1) as u32;
+        let Some(extra) = &mut self.extra else { return random_count };
+
+        let count = match repetition.max {
+            Some(max) => (max - repetition.min).min(*extra),
+            None => *extra,
+        };
+        *extra -= count;
+        count
+    }
+
+    /// Appends text. Returns `None` after an end anchor, or if the result is too long.
     fn push_str(&mut self, text: &str) -> Option<()> {
         self.text.push_str(text);
-        (!self.ended && self.text.len() <= LONGEST).then_some(())
+        if self.ended || self.text.len() > LONGEST {
+            return None;
+        }
+        Some(())
     }
 }
 
@@ -87,16 +103,22 @@ fn one_of(class: &Class, random: &mut Random) -> Option<char> {
             ranges.map(|range| (range.start().into(), range.end().into())).collect()
         }
     };
-    let letters = [('a', 'z'), ('A', 'Z'), ('0', '9'), ('!', '~')];
-    let readable = letters.iter().find_map(|(first, last)| {
-        ranges.iter().find_map(|(start, end)| {
-            let start = (*start).max((*first).into());
-            let end = (*end).min((*last).into());
-            (start <= end).then_some((start, end))
-        })
-    });
-    let (start, end) = readable.or_else(|| ranges.first().copied())?;
+    let (start, end) = printable_part(&ranges).or_else(|| ranges.first().copied())?;
     char::from_u32(start + random.below(u64::from(end - start) + 1) as u32)
+}
+
+/// Returns a part of the inclusive `ranges` that is printable ASCII, preferably letters or digits.
+fn printable_part(ranges: &[(u32, u32)]) -> Option<(u32, u32)> {
+    for (first, last) in [('a', 'z'), ('A', 'Z'), ('0', '9'), ('!', '~')] {
+        for &(start, end) in ranges {
+            let start = start.max(u32::from(first));
+            let end = end.min(u32::from(last));
+            if start <= end {
+                return Some((start, end));
+            }
+        }
+    }
+    None
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::random::Random;
 use super::value::{self, Purpose};
@@ -66,12 +66,14 @@ impl<'a> Samples<'a> {
         let random = Random::new(0).at(&node.pointer);
         let exact = self.exact_schema(schema);
         let value = value::make(self.document, exact.unwrap_or(schema), name, random, purpose);
+        // If the schema was simplified to a string or a list of strings, so is the sample.
         let value = match value.ok()? {
             value if exact.is_some() && schema["type"] == "string" => as_text(&value).into(),
             Value::Array(items) if exact.is_some() => items.iter().map(as_text).collect(),
             value => value,
         };
-        Some(&mut self.all.push_mut((node.pointer.clone(), value)).1)
+        let (_, sample) = self.all.push_mut((node.pointer.clone(), value));
+        Some(sample)
     }
 
     fn parameters(&mut self, list: &Node<'_>) {
@@ -103,9 +105,9 @@ impl<'a> Samples<'a> {
 
     fn responses(&mut self, responses: &Node<'a>) {
         for (status, mut response) in responses.members() {
-            // Only its uses tell the status of a shared response.
-            if let Some(pointer) =
-                response.value["$ref"].as_str().and_then(|reference| reference.strip_prefix('#'))
+            // A shared response has no status of its own, so its first use provides one.
+            if let Some(reference) = response.value["$ref"].as_str()
+                && let Some(pointer) = reference.strip_prefix('#')
                 && let Some(value) = self.document.pointer(pointer)
             {
                 if !self.shared.insert(pointer) {
@@ -117,16 +119,22 @@ impl<'a> Samples<'a> {
             self.add(&content.child("application/json"), "", Purpose::Response);
             let problem = content.child("application/problem+json");
             if let Some(Value::Object(problem)) = self.add(&problem, "", Purpose::Response) {
-                let status = status.parse().unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
-                problem.insert("status".to_owned(), status.as_u16().into());
-                let title = status.canonical_reason().unwrap_or("Error");
-                problem.insert("title".to_owned(), title.into());
-                problem.remove("instance");
-                if status != 400 {
-                    problem.remove("errors");
-                }
+                adapt_problem(problem, status);
             }
         }
+    }
+}
+
+/// Makes the sample of a problem fit the status of its response. A status that is no number, such
+/// as `default`, counts as 500.
+fn adapt_problem(problem: &mut Map<String, Value>, status: &str) {
+    let status = status.parse().unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
+    problem.insert("status".to_owned(), status.as_u16().into());
+    let title = status.canonical_reason().unwrap_or("Error");
+    problem.insert("title".to_owned(), title.into());
+    problem.remove("instance");
+    if status != 400 {
+        problem.remove("errors");
     }
 }
 

@@ -19,45 +19,74 @@ const WITH_PATTERN: [&str; 3] = ["date-time-local", "decimal", "time-local"];
 /// Maximum length to which a sample is padded, in characters.
 const LONGEST: usize = 1024;
 
+/// The texts that a sample must have for the patterns that don't describe all of it.
+#[derive(Default)]
+struct Affixes {
+    prefix: String,
+    infix: String,
+    suffix: String,
+}
+
 /// Generates a string for the property or parameter `name`.
 pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
     let length = |value: &Value| usize::try_from(value.as_u64()?).ok();
     let most = schema.smallest("maxLength", length).unwrap_or(usize::MAX);
     let least = schema.largest("minLength", length).unwrap_or(0).clamp(1, LONGEST).min(most);
-    let mut prefix = String::new();
-    let mut infix = String::new();
-    let mut suffix = String::new();
-    let is_format = schema.text("format").is_some_and(|format| WITH_PATTERN.contains(&format));
-    let patterns = schema.all("pattern").filter_map(Value::as_str);
-    let patterns =
-        patterns.filter(|pattern| !is_format && ![ASCII, ALPHANUMERIC].contains(pattern));
-    for expression in patterns.filter_map(|pattern| regex_syntax::parse(pattern).ok()) {
+
+    let mut affixes = Affixes::default();
+    for expression in restricting_patterns(schema) {
         let properties = expression.properties();
         let is_at_start = properties.look_set_prefix().contains(Look::Start);
-        let part = match (is_at_start, properties.look_set_suffix().contains(Look::End)) {
+        let is_at_end = properties.look_set_suffix().contains(Look::End);
+        let affix = match (is_at_start, is_at_end) {
             (true, true) => match whole_match(&expression, least, most, random) {
                 Some(text) => return text,
                 None => continue,
             },
-            (true, false) => &mut prefix,
-            (false, true) => &mut suffix,
-            (false, false) => &mut infix,
+            (true, false) => &mut affixes.prefix,
+            (false, true) => &mut affixes.suffix,
+            (false, false) => &mut affixes.infix,
         };
-        part.extend(pattern::generate(&expression, Some(0), random));
+        if let Some(shortest) = pattern::generate(&expression, Some(0), random) {
+            affix.push_str(&shortest);
+        }
     }
 
-    let base = base(schema, name, random);
-    let mut middle = base.strip_prefix(&prefix).unwrap_or(&base);
+    with_affixes(&base(schema, name, random), affixes, least, most)
+}
+
+/// Parses the patterns of a schema, except for invalid ones and those that [`base`] satisfies.
+fn restricting_patterns(schema: &Schema<'_>) -> Vec<Hir> {
+    if schema.text("format").is_some_and(|format| WITH_PATTERN.contains(&format)) {
+        return Vec::new();
+    }
+    schema
+        .all("pattern")
+        .filter_map(Value::as_str)
+        .filter(|pattern| ![ASCII, ALPHANUMERIC].contains(pattern))
+        .filter_map(|pattern| regex_syntax::parse(pattern).ok())
+        .collect()
+}
+
+/// Adds the affixes to the ASCII text `base`, which is padded or cut so that the result has `least`
+/// to `most` characters. The affixes are never cut.
+fn with_affixes(base: &str, affixes: Affixes, least: usize, most: usize) -> String {
+    let Affixes { prefix, mut infix, suffix } = affixes;
+    let mut middle = base.strip_prefix(&prefix).unwrap_or(base);
     // The suffix `@example.org` or `.org` replaces the corresponding end of an address.
     if let Some(separator) = suffix.chars().next().filter(char::is_ascii_punctuation) {
         middle = middle.rsplit_once(separator).map_or(middle, |(start, _)| start);
     }
-    let fixed = |parts: [&str; 3]| parts.concat().chars().count();
-    if middle.contains(&infix) && fixed([&prefix, middle, &suffix]) <= most {
+
+    // The infix isn't needed if the middle has it, and won't be cut.
+    let outer_length = prefix.chars().count() + suffix.chars().count();
+    if middle.contains(&infix) && outer_length + middle.chars().count() <= most {
         infix.clear();
     }
-    let fixed = fixed([&prefix, &infix, &suffix]);
+
+    let fixed = outer_length + infix.chars().count();
     let length = middle.len().clamp(least.saturating_sub(fixed), most.saturating_sub(fixed));
+    // The width pads the middle with `x`, and the precision cuts it.
     format!("{prefix}{middle:x<length$.length$}{infix}{suffix}")
 }
 
@@ -69,15 +98,23 @@ pub(super) fn is_alphanumeric(schema: &Schema<'_>) -> bool {
 /// the kind of text.
 fn base(schema: &Schema<'_>, name: &str, random: &mut Random) -> String {
     let format = schema.text("format").or_else(|| schema.get("contentEncoding").map(|_| "byte"));
-    let is_free = !is_alphanumeric(schema);
-    format
-        .and_then(|format| text::of_format(format, random))
-        .or_else(|| text::of_name(name, random).filter(|_| is_free))
-        .unwrap_or_else(|| text::word(random).to_owned())
+    if let Some(format) = format
+        && let Some(formatted) = text::of_format(format, random)
+    {
+        return formatted;
+    }
+    // The text for a name may have spaces or punctuation.
+    if let Some(named) = text::of_name(name, random)
+        && !is_alphanumeric(schema)
+    {
+        return named;
+    }
+    text::word(random).to_owned()
 }
 
 /// Finds a match of `least` to `most` characters, preferably with a few repetitions.
 fn whole_match(expression: &Hir, least: usize, most: usize, random: &mut Random) -> Option<String> {
+    // Try 4 optional repetitions, then fewer, and then more, until they could fill `least` alone.
     let extras = (0..=4).rev().chain((5..).take(least));
     let mut texts = extras.filter_map(|extra| pattern::generate(expression, Some(extra), random));
     texts.find(|text| (least..=most).contains(&text.chars().count()))

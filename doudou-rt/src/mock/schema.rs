@@ -27,6 +27,7 @@ impl<'a> Schema<'a> {
         }
     }
 
+    /// Adds a part with its `$ref` and its `allOf`. `path` lists the references that led to it.
     fn follow(
         &mut self,
         document: &'a Value,
@@ -36,13 +37,17 @@ impl<'a> Schema<'a> {
     ) -> Result<(), String> {
         let Some(members) = part.as_object() else { return Ok(()) };
         // A schema that was simplified for client generators keeps its original.
-        if let Some(exact) = part.pointer("/not/not").filter(|_| !has_example(members)) {
+        if let Some(exact) = part.pointer("/not/not")
+            && !has_example(members)
+        {
             return self.follow(document, around, exact, path);
         }
         self.parts.push(members);
         if let Some(reference) = members.get("$ref").and_then(Value::as_str) {
-            let twice = around.iter().skip(DEEPEST).chain(&*path).any(|known| *known == reference);
-            if twice {
+            // Up to `DEEPEST`, an enclosing reference may repeat.
+            let is_endless =
+                around.iter().skip(DEEPEST).chain(&*path).any(|known| *known == reference);
+            if is_endless {
                 let name = reference.rsplit('/').next().unwrap_or(reference);
                 return Err(format!(
                     "`{name}` contains itself without an end: an `Option` or a `Vec` would be one"
@@ -113,13 +118,20 @@ impl<'a> Schema<'a> {
     /// Returns the example or the constant, in either version of OpenAPI.
     pub(super) fn example(&self) -> Option<&'a Value> {
         let example = self.get("example").or_else(|| self.get("examples")?.get(0));
-        // An example of one part of an `allOf` lacks the properties of the other parts.
-        let is_whole = |example: &&Value| {
-            let required = self.all("required").filter_map(Value::as_array).flatten();
-            self.all("properties").count() < 2
-                || required.filter_map(Value::as_str).all(|name| example.get(name).is_some())
-        };
-        example.filter(is_whole).or_else(|| self.get("const"))
+        match example {
+            Some(example) if self.covers_all_parts(example) => Some(example),
+            _ => self.get("const"),
+        }
+    }
+
+    /// Whether an example has the required properties of all parts. An example of one part of an
+    /// `allOf` lacks the properties of the other parts.
+    fn covers_all_parts(&self, example: &Value) -> bool {
+        if self.all("properties").count() < 2 {
+            return true;
+        }
+        let required = self.all("required").filter_map(Value::as_array).flatten();
+        required.filter_map(Value::as_str).all(|name| example.get(name).is_some())
     }
 
     /// Returns the default, unless it is empty or out of range.
@@ -171,9 +183,14 @@ impl<'a> Schema<'a> {
 
     /// Returns whether optional values are omitted at this depth.
     pub(super) fn is_deep(&self, around: &[&'a str]) -> bool {
-        let seen = || self.references.iter().any(|reference| around.contains(reference));
-        let deep = !self.references.is_empty() && (around.len() >= DEEPEST || seen());
-        deep || self.impossible.is_some()
+        if self.impossible.is_some() {
+            return true;
+        }
+        if self.references.is_empty() {
+            return false;
+        }
+        let is_recursive = self.references.iter().any(|reference| around.contains(reference));
+        is_recursive || around.len() >= DEEPEST
     }
 }
 

@@ -163,14 +163,23 @@ pub(super) fn of_format(format: &str, random: &mut Random) -> Option<String> {
 /// `emails`.
 pub(super) fn of_name(name: &str, random: &mut Random) -> Option<String> {
     let name = snake_case(name);
-    let kind_of = |name: &str| {
-        let ends = |ending: &str| {
-            name.strip_suffix(ending).is_some_and(|rest| rest.is_empty() || rest.ends_with('_'))
-        };
-        NAMES.iter().find(|(ending, _)| ends(ending)).map(|(_, kind)| *kind)
-    };
-    let kind = kind_of(&name).or_else(|| kind_of(name.strip_suffix('s')?))?;
-    Some(text(kind, random))
+    if let Some(kind) = kind_of(&name) {
+        return Some(text(kind, random));
+    }
+    let singular = name.strip_suffix('s')?;
+    Some(text(kind_of(singular)?, random))
+}
+
+/// Returns the kind of string that the last words of a name in snake case suggest.
+fn kind_of(name: &str) -> Option<Kind> {
+    for &(ending, kind) in NAMES {
+        if let Some(rest) = name.strip_suffix(ending)
+            && (rest.is_empty() || rest.ends_with('_'))
+        {
+            return Some(kind);
+        }
+    }
+    None
 }
 
 /// Generates words with a total length of `least` to `most` characters.

@@ -1,5 +1,7 @@
 //! Generates JSON values from schemas.
 
+use std::collections::HashSet;
+
 use serde_json::{Map, Number, Value};
 
 use super::random::Random;
@@ -31,11 +33,7 @@ const JSON: [(&str, &str); 2] = [
 
 /// Generates the body of an operation's success response.
 pub(super) fn answer(document: &Value, operation: &str, seed: u64) -> Result<Value, String> {
-    let content = success(document, operation).and_then(|success| success.get("content"));
-    let schema = content
-        .and_then(|content| {
-            JSON.iter().find_map(|(json, schema)| content.get(json)?.pointer(schema))
-        })
+    let schema = body_schema(document, operation)
         .ok_or("the OpenAPI document describes no JSON response for it")?;
     make(document, schema, operation, Random::new(seed).at(operation), Purpose::Mock)
 }
@@ -72,9 +70,17 @@ pub(super) fn responses<'a>(
 ) -> Option<&'a Map<String, Value>> {
     let paths = document.get("paths")?.as_object()?;
     let mut operations = paths.values().filter_map(Value::as_object).flat_map(Map::values);
-    operations.find(|one| one["operationId"] == operation)?["responses"].as_object()
+    let definition = operations.find(|definition| definition["operationId"] == operation)?;
+    definition["responses"].as_object()
 }
 
+/// Returns the schema of the JSON in an operation's success response.
+fn body_schema<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
+    let content = success(document, operation)?.get("content")?;
+    JSON.iter().find_map(|(media_type, pointer)| content.get(media_type)?.pointer(pointer))
+}
+
+/// Returns the first response of an operation that has a 2xx or 3xx status.
 fn success<'a>(document: &'a Value, operation: &str) -> Option<&'a Value> {
     let mut responses = responses(document, operation)?.iter();
     responses.find(|(status, _)| status.starts_with(['2', '3'])).map(|(_, success)| success)
@@ -89,6 +95,13 @@ struct Place<'p> {
     random: Random,
     /// The index in the enclosing list. It keeps the sample items of a set distinct.
     index: u64,
+}
+
+impl Place<'_> {
+    /// Returns the position of an item in the list at this position.
+    fn item(self, index: u64) -> Self {
+        Self { random: self.random.at(&index.to_string()), index, ..self }
+    }
 }
 
 struct Maker<'a> {
@@ -124,9 +137,14 @@ impl<'a> Maker<'a> {
         if self.is_sample() && self.count > MAX_SAMPLE_VALUES {
             return Err("the sample is too large".to_owned());
         }
-        let default = schema.useful_default().filter(|_| self.is_sample());
-        if let Some(example) = schema.example().or(default) {
+
+        if let Some(example) = schema.example() {
             return Ok(example.clone());
+        }
+        if self.is_sample()
+            && let Some(default) = schema.useful_default()
+        {
+            return Ok(default.clone());
         }
         if schema.is_nullable() && schema.is_deep(&self.around) {
             return Ok(Value::Null);
@@ -134,13 +152,14 @@ impl<'a> Maker<'a> {
         if let Some(reason) = schema.impossible {
             return Err(reason);
         }
-        let outside = self.around.len();
+
+        let outer_depth = self.around.len();
         self.around.append(&mut schema.references);
         let value = match schema.choices.pop() {
             Some(choice) => self.one_of(choice, &schema, place),
             None => self.of_type(&schema, place),
         };
-        self.around.truncate(outside);
+        self.around.truncate(outer_depth);
         value
     }
 
@@ -190,14 +209,7 @@ impl<'a> Maker<'a> {
             Some("array") => self.list(schema, place),
             Some("object") => self.object(schema, place),
             _ if schema.get("properties").is_some() => self.object(schema, place),
-            // The schema allows any value.
-            _ => Ok(match random.below(2) {
-                0 => Value::from(text::words(0, usize::MAX, random)),
-                _ => {
-                    Map::from_iter([("text".to_owned(), text::words(0, usize::MAX, random).into())])
-                        .into()
-                }
-            }),
+            _ => Ok(any_value(random)),
         }
     }
 
@@ -206,14 +218,14 @@ impl<'a> Maker<'a> {
     /// keys.
     fn object(&mut self, schema: &Schema<'a>, place: Place<'_>) -> Result<Value, String> {
         let mut members = Map::new();
-        let absent = if self.purpose == Purpose::Response { "writeOnly" } else { "readOnly" };
+        let omit_if = if self.purpose == Purpose::Response { "writeOnly" } else { "readOnly" };
         let most = schema.smallest("maxProperties", Value::as_u64).unwrap_or(u64::MAX);
         let least = schema.largest("minProperties", Value::as_u64).unwrap_or(0);
         for (name, parts) in schema.properties() {
             if members.len() as u64 >= most {
                 break;
             }
-            if parts.iter().any(|part| part[absent] == true) {
+            if parts.iter().any(|part| part[omit_if] == true) {
                 continue;
             }
             let property = self.schema(&parts);
@@ -225,16 +237,19 @@ impl<'a> Maker<'a> {
             let place = Place { name, random: place.random.at(name), ..place };
             let value = self.make(property, place)?;
             // Swagger UI would turn a `null` object into `{}`.
-            if !(self.is_sample() && value.is_null()) || is_needed {
-                members.insert(name.to_owned(), value);
+            if self.is_sample() && value.is_null() && !is_needed {
+                continue;
             }
+            members.insert(name.to_owned(), value);
         }
-        let values: Vec<&Value> = schema.get("additionalProperties").into_iter().collect();
+
+        // Add entries of a map until the object has its minimum size.
+        let value_schema = schema.get("additionalProperties");
         for number in (1..=least).skip(members.len()) {
             // A number is valid both as a string key and as an integer key.
             let name = if self.is_sample() { number.to_string() } else { format!("key{number}") };
             let place = Place { name: &name, random: place.random.at(&name), ..place };
-            let value = self.make(self.schema(&values), place)?;
+            let value = self.make(self.schema(value_schema.as_slice()), place)?;
             members.insert(name, value);
         }
         Ok(members.into())
@@ -243,38 +258,71 @@ impl<'a> Maker<'a> {
     fn list(&mut self, schema: &Schema<'a>, mut place: Place<'_>) -> Result<Value, String> {
         if let Some(Value::Array(tuple)) = schema.get("prefixItems").or(schema.get("x-prefixItems"))
         {
-            let items = tuple.iter().enumerate().map(|(index, item)| {
-                let place = Place { random: place.random.at(&index.to_string()), ..place };
-                self.make(self.schema(&[item]), place)
-            });
-            return items.collect();
+            return self.tuple(tuple, place);
         }
-        let items: Vec<&Value> = schema.get("items").into_iter().collect();
-        let items = self.schema(&items);
+
+        let item_schema = self.schema(schema.get("items").as_slice());
         let least = schema.largest("minItems", Value::as_u64).unwrap_or(0);
         let most = schema.smallest("maxItems", Value::as_u64).unwrap_or(u64::MAX);
-        let length = if items.is_deep(&self.around) {
+        let length = if item_schema.is_deep(&self.around) {
             least
         } else if self.is_sample() {
             least.max(1).min(most)
         } else {
             (1 + place.random.below(3)).max(least).min(most)
         };
-        let item = |i: u64| {
-            let place = Place { random: place.random.at(&i.to_string()), index: i, ..place };
-            self.make(items.clone(), place)
-        };
+
         if schema.get("uniqueItems").is_some_and(|unique| *unique == true) {
-            let mut seen = std::collections::HashSet::new();
-            // The items may have fewer values than `length`, so the number of attempts is limited.
-            let attempts = (0..length.saturating_mul(16)).map(item);
-            let distinct = attempts.filter(|item| seen.insert(item.clone()));
-            return (0..length).zip(distinct).map(|(_, item)| item).collect();
+            return self.set(&item_schema, length, place);
         }
-        (0..length).map(item).collect::<Result<Vec<_>, _>>().map(Value::from)
+        let mut items = Vec::new();
+        for index in 0..length {
+            items.push(self.make(item_schema.clone(), place.item(index))?);
+        }
+        Ok(Value::Array(items))
+    }
+
+    /// Generates a list with one item for each schema.
+    fn tuple(&mut self, schemas: &'a [Value], place: Place<'_>) -> Result<Value, String> {
+        let mut items = Vec::new();
+        for (index, schema) in schemas.iter().enumerate() {
+            let place = Place { random: place.random.at(&index.to_string()), ..place };
+            items.push(self.make(self.schema(&[schema]), place)?);
+        }
+        Ok(Value::Array(items))
+    }
+
+    /// Generates a list of up to `length` distinct items.
+    fn set(
+        &mut self,
+        item_schema: &Schema<'a>,
+        length: u64,
+        place: Place<'_>,
+    ) -> Result<Value, String> {
+        let mut seen = HashSet::new();
+        let mut items = Vec::new();
+        // The items may have fewer values than `length`, so the number of attempts is limited.
+        for attempt in 0..length.saturating_mul(16) {
+            let item = self.make(item_schema.clone(), place.item(attempt))?;
+            if seen.insert(item.clone()) {
+                items.push(item);
+            }
+            if items.len() as u64 == length {
+                break;
+            }
+        }
+        Ok(Value::Array(items))
     }
 }
 
+/// Generates a string or a small object, for a schema that allows any value.
+fn any_value(random: &mut Random) -> Value {
+    let is_string = random.below(2) == 0;
+    let words = Value::from(text::words(0, usize::MAX, random));
+    if is_string { words } else { Map::from_iter([("text".to_owned(), words)]).into() }
+}
+
+/// Reads a number as an integer, without its fraction.
 fn whole(value: &Value) -> Option<i128> {
     value.as_number()?.as_i128().or_else(|| value.as_f64().map(|number| number as i128))
 }
@@ -283,9 +331,12 @@ fn whole(value: &Value) -> Option<i128> {
 /// is avoided, because `NonZero` excludes it.
 fn small_integer(schema: &Schema<'_>, index: u64) -> Value {
     let minimum = schema.largest("minimum", whole).unwrap_or(i128::MIN);
-    let number = match schema.smallest("maximum", whole).unwrap_or(i128::MAX) {
-        maximum @ 1.. => minimum.max(1).saturating_add(index.into()).min(maximum),
-        maximum => maximum.min(-1).saturating_sub(index.into()).max(minimum),
+    let maximum = schema.smallest("maximum", whole).unwrap_or(i128::MAX);
+    let number = if maximum >= 1 {
+        minimum.max(1).saturating_add(index.into()).min(maximum)
+    } else {
+        // No positive number is allowed, so count downwards.
+        maximum.min(-1).saturating_sub(index.into()).max(minimum)
     };
     Number::from_i128(number).map_or(Value::Null, Value::Number)
 }
@@ -326,23 +377,27 @@ fn number(schema: &Schema<'_>, random: &mut Random) -> Value {
 
 fn string(schema: &Schema<'_>, place: Place<'_>) -> String {
     let Place { name, mut random, .. } = place;
-    if let Some(text) =
-        schema.text("format").and_then(|format| text::of_format(format, &mut random))
+    if let Some(format) = schema.text("format")
+        && let Some(text) = text::of_format(format, &mut random)
     {
         return text;
     }
     if sample_text::is_alphanumeric(schema) {
         return sample_text::text(schema, name, &mut random);
     }
-    let length = |found: Option<u64>| found.and_then(|length| usize::try_from(length).ok());
-    let least = length(schema.largest("minLength", Value::as_u64)).unwrap_or(0);
-    let most = length(schema.smallest("maxLength", Value::as_u64)).unwrap_or(usize::MAX);
-    let fits = |text: &String| (least..=most).contains(&text.chars().count());
-    if let Some(text) =
-        schema.text("pattern").and_then(|pattern| pattern::text(pattern, &mut random))
+    if let Some(pattern) = schema.text("pattern")
+        && let Some(text) = pattern::text(pattern, &mut random)
     {
         return text;
     }
-    let named = text::of_name(name, &mut random).filter(fits);
-    named.unwrap_or_else(|| text::words(least, most, &mut random))
+
+    let to_usize = |length: u64| usize::try_from(length).ok();
+    let least = schema.largest("minLength", Value::as_u64).and_then(to_usize).unwrap_or(0);
+    let most = schema.smallest("maxLength", Value::as_u64).and_then(to_usize).unwrap_or(usize::MAX);
+    if let Some(text) = text::of_name(name, &mut random)
+        && (least..=most).contains(&text.chars().count())
+    {
+        return text;
+    }
+    text::words(least, most, &mut random)
 }

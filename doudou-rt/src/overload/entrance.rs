@@ -30,7 +30,7 @@ use crate::service::BoxFuture;
 /// The length from which a poll counts as computing.
 const LONG_POLL_THRESHOLD: Duration = Duration::from_millis(1);
 /// One in this many requests is timed. It is prime, so that regular traffic hides no method.
-const SAMPLE: u8 = 97;
+const SAMPLE_PERIOD: u8 = 97;
 /// The turns of the runtime before a handler computes. A probe needs several, one after the other.
 const TURNS: usize = 4;
 /// The shortest and the longest time between two starts of a method that computes after a wait.
@@ -39,7 +39,12 @@ const MAX_START_INTERVAL: Duration = Duration::from_millis(20);
 /// Minimum time between two warnings about shed requests.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
+// The phases of a request, as indexes of `Method::costs`.
+const FIRST_POLL: usize = 0;
+const LATER_POLLS: usize = 1;
+
 thread_local! {
+    /// The number of requests to light methods that pass before the next one is timed.
     static UNTIL_SAMPLE: Cell<u8> = const { Cell::new(0) };
 }
 
@@ -65,6 +70,12 @@ impl Method {
         self.costs.each_ref().map(|cost| Duration::from_micros(cost.load(Relaxed).into()))
     }
 
+    /// Whether the average cost of a request is below what one long poll adds to it.
+    fn is_cheap(&self) -> bool {
+        let [first, later] = self.costs();
+        first + later < LONG_POLL_THRESHOLD / 16
+    }
+
     fn throttle(&self) -> MutexGuard<'_, Throttle> {
         self.throttle.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -76,25 +87,33 @@ impl Method {
         delay: impl Fn() -> Option<Duration>,
         poll: impl FnOnce() -> T,
     ) -> (T, Duration) {
-        let is_suspect = self.costs().iter().sum::<Duration>() >= LONG_POLL_THRESHOLD / 16;
-        let before = is_suspect.then(&delay).flatten();
+        let delay_before = if self.is_cheap() { None } else { delay() };
         let start = Instant::now();
         let result = poll();
-        let time = start.elapsed();
-        let before = before.filter(|_| time >= LONG_POLL_THRESHOLD);
-        let waited = before.and_then(|before| delay()?.checked_sub(before));
-        (result, time.saturating_sub(waited.unwrap_or_default()))
+        let mut time = start.elapsed();
+
+        if time >= LONG_POLL_THRESHOLD
+            && let Some(delay_before) = delay_before
+            && let Some(delay_after) = delay()
+        {
+            let waited_for_core = delay_after.saturating_sub(delay_before);
+            time = time.saturating_sub(waited_for_core);
+        }
+        (result, time)
     }
 
+    /// Adds the computing time of a request to the average of [`FIRST_POLL`] or [`LATER_POLLS`].
     fn note(&self, phase: usize, time: Duration) {
         let average = self.costs()[phase];
         // A single long poll may only show that the system has preempted the thread.
-        let average = (average * 15 + time.min(average * 16 + LONG_POLL_THRESHOLD * 12)) / 16;
+        let capped_time = time.min(average * 16 + LONG_POLL_THRESHOLD * 12);
+        let average = (average * 15 + capped_time) / 16;
         self.costs[phase].store(average.as_micros().try_into().unwrap_or(u32::MAX), Relaxed);
-        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL_THRESHOLD / 16;
-        // After a light first poll, the later ones are still unknown.
-        if !is_light || phase == 1 {
-            self.is_light.store(is_light && !self.throttle().is_active(), Relaxed);
+
+        let is_cheap = self.is_cheap();
+        // After a cheap first poll, the later ones are still unknown.
+        if !is_cheap || phase == LATER_POLLS {
+            self.is_light.store(is_cheap && !self.throttle().is_active(), Relaxed);
         }
     }
 }
@@ -108,7 +127,11 @@ fn run_delay() -> Option<Duration> {
     let mut text = [0; 96];
     let read = |mut file: &File| file.rewind().and_then(|()| file.read(&mut text)).ok();
     let length = STATISTICS.try_with(|file| file.as_ref().and_then(read)).ok()??;
-    str::from_utf8(&text[..length]).ok()?.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)
+
+    // The second field is the time on the run queue, in nanoseconds.
+    let mut fields = str::from_utf8(&text[..length]).ok()?.split(' ');
+    let nanos = fields.nth(1)?.parse().ok()?;
+    Some(Duration::from_nanos(nanos))
 }
 
 impl Entrance {
@@ -119,8 +142,8 @@ impl Entrance {
 
     #[inline]
     fn method(&self, route: Option<usize>) -> &Method {
-        let own = route.and_then(|route| self.methods.get(route));
-        own.unwrap_or_else(|| &self.methods[self.methods.len() - 1])
+        let of_route = route.and_then(|route| self.methods.get(route));
+        of_route.unwrap_or_else(|| &self.methods[self.methods.len() - 1])
     }
 
     /// Notes the backlog of a route, which may limit its new requests.
@@ -161,6 +184,7 @@ impl Entrance {
         self.watch(route, has_layers, work)
     }
 
+    /// Returns work that first waits for its turn, and whose polls are timed.
     #[cold]
     #[inline(never)]
     fn watch(
@@ -170,7 +194,7 @@ impl Entrance {
         mut work: BoxFuture<Response>,
     ) -> BoxFuture<Response> {
         if self.method(route).is_light.load(Relaxed) {
-            UNTIL_SAMPLE.set(SAMPLE - 1);
+            UNTIL_SAMPLE.set(SAMPLE_PERIOD - 1);
         }
         let entrance = Arc::clone(self);
         Box::pin(async move {
@@ -188,19 +212,22 @@ impl Entrance {
             if is_refused() {
                 return work.await;
             }
-            let mut later = None;
+
+            let mut is_first_poll = true;
+            let mut later_cost = Duration::ZERO;
             let response = poll_fn(|context| {
                 let (poll, time) = method.time(run_delay, || work.as_mut().poll(context));
-                let time = Some(time).filter(|time| *time >= LONG_POLL_THRESHOLD);
-                match &mut later {
-                    Some(later) => *later += time.unwrap_or_default(),
-                    None => method.note(0, time.unwrap_or_default()),
+                let cost = if time >= LONG_POLL_THRESHOLD { time } else { Duration::ZERO };
+                if is_first_poll {
+                    method.note(FIRST_POLL, cost);
+                    is_first_poll = false;
+                } else {
+                    later_cost += cost;
                 }
-                later.get_or_insert(Duration::ZERO);
                 poll
             });
             let response = response.await;
-            method.note(1, later.unwrap_or_default());
+            method.note(LATER_POLLS, later_cost);
             response
         })
     }

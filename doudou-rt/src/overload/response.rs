@@ -15,7 +15,7 @@ pub(crate) const HERE: &str = "node";
 /// own, because clients of 0.1.9 retry every request after [`HERE`].
 pub(crate) const STARTED: &str = "started";
 /// A service that the node called is overloaded. Retries at each level would multiply its load.
-const FURTHER_ON: &str = "callee";
+const CALLEE: &str = "callee";
 /// The same, but the request may have had an effect.
 pub(crate) const MIDWAY: &str = "midway";
 
@@ -45,21 +45,26 @@ fn refusal(place: &'static str, ticket: &Ticket) -> Response {
 #[cold]
 pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
     let Some((resource, Verdict::Refused)) = ticket.overload else { return None };
-    let verdict = if ticket.has_effect() { Verdict::Delayed } else { Verdict::Shed };
-    ticket.overload = Some((resource, verdict));
-    (verdict == Verdict::Shed).then(|| match resource {
+    if ticket.has_effect() {
+        ticket.overload = Some((resource, Verdict::Delayed));
+        return None;
+    }
+
+    ticket.overload = Some((resource, Verdict::Shed));
+    if resource == Resource::Database {
         // The node may be broken, so clients count this as a failure.
-        Resource::Database => {
-            unavailable("database_unavailable", "the database is unavailable", ticket)
-        }
-        _ => refusal(HERE, ticket),
-    })
+        return Some(unavailable("database_unavailable", "the database is unavailable", ticket));
+    }
+    Some(refusal(HERE, ticket))
 }
 
 /// Keeps clients from repeating a shed request that isn't idempotent, if its handler began.
 pub(crate) fn forbid_retry(ticket: &Ticket, response: &mut Response) {
-    let place = response.headers_mut().get_mut(X_OVERLOADED).filter(|place| *place == HERE);
-    if let Some(place) = place.filter(|_| ticket.is_request() && !ticket.is_at_entrance()) {
+    let handler_began = ticket.is_request() && !ticket.is_at_entrance();
+    if handler_began
+        && let Some(place) = response.headers_mut().get_mut(X_OVERLOADED)
+        && *place == HERE
+    {
         *place = HeaderValue::from_static(STARTED);
     }
 }
@@ -69,24 +74,24 @@ pub(crate) fn forbid_retry(ticket: &Ticket, response: &mut Response) {
 pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
     let status = response.status();
     let is_shed = matches!(ticket.overload, Some((_, Verdict::Shed)));
-    let has_met = ticket.overload == Some((Resource::Callee, Verdict::Delayed))
-        && response.extensions().get::<Panicked>().is_none();
+    let has_panicked = response.extensions().get::<Panicked>().is_some();
+    let met_overloaded_callee =
+        ticket.overload == Some((Resource::Callee, Verdict::Delayed)) && !has_panicked;
+
     // A handler may relay the response of another service, after work of its own.
-    let is_own = ticket.is_request() && !is_shed;
-    let is_relayed = is_own && response.headers().contains_key(X_OVERLOADED);
-    if is_own {
+    let is_from_handler = ticket.is_request() && !is_shed;
+    let is_relayed = is_from_handler && response.headers().contains_key(X_OVERLOADED);
+    if is_from_handler {
         response.headers_mut().remove(X_HANDLER_BEGAN);
     }
-    if !status.is_server_error() || !(has_met || is_relayed) {
+    if !status.is_server_error() || !(met_overloaded_callee || is_relayed) {
         return;
     }
-    if has_met
-        && status == StatusCode::INTERNAL_SERVER_ERROR
-        && ticket.sheds
-        && !ticket.has_effect()
-    {
+
+    let may_shed = ticket.sheds && !ticket.has_effect();
+    if met_overloaded_callee && status == StatusCode::INTERNAL_SERVER_ERROR && may_shed {
         ticket.overload = Some((Resource::Callee, Verdict::Shed));
-        *response = refusal(FURTHER_ON, ticket);
+        *response = refusal(CALLEE, ticket);
     } else {
         // Fails only if the header map is full.
         let _ = response.headers_mut().try_insert(X_OVERLOADED, HeaderValue::from_static(MIDWAY));

@@ -57,10 +57,8 @@ impl Filter {
                     filter.status = Some(status(value).ok_or_else(|| wrong(accepted))?);
                 }
                 "slow" => {
-                    // A bare number would mean seconds, which few readers expect here.
-                    let slow = doudou_text::parse_duration(value)
-                        .filter(|_| value.parse::<f64>().is_err());
-                    filter.slow = slow.ok_or_else(|| wrong("a duration like `100ms` or `2s`"))?;
+                    let accepted = "a duration like `100ms` or `2s`";
+                    filter.slow = duration_with_unit(value).ok_or_else(|| wrong(accepted))?;
                 }
                 "limit" => {
                     let limit = value.parse().ok().filter(|limit| (1..=MAX_LIMIT).contains(limit));
@@ -90,31 +88,41 @@ impl Filter {
             (Some(Status::Codes(codes)), Outcome::Status(status)) => codes.contains(&status),
             (Some(Status::Codes(_)), _) => false,
         };
-        has_status
-            && entry.took() >= self.slow
-            && self
-                .tenant
-                .as_ref()
-                .is_none_or(|name| entry.tenant.is_some_and(|own| entry.text(own) == *name))
-            && self
-                .caller
-                .as_ref()
-                .is_none_or(|name| name.eq_ignore_ascii_case(&caller_name(entry)))
-            && entry.text(entry.id).starts_with(&self.id)
+        if !has_status || entry.took() < self.slow {
+            return false;
+        }
+        if let Some(wanted) = &self.tenant
+            && entry.tenant.is_none_or(|tenant| entry.text(tenant) != *wanted)
+        {
+            return false;
+        }
+        if let Some(wanted) = &self.caller
+            && !wanted.eq_ignore_ascii_case(&caller_name(entry))
+        {
+            return false;
+        }
+        entry.text(entry.id).starts_with(&self.id)
             && (self.route.is_empty() || title().to_lowercase().contains(&self.route))
     }
 }
 
+/// Parses a duration. A bare number is rejected: it would mean seconds, which few readers expect.
+fn duration_with_unit(text: &str) -> Option<Duration> {
+    if text.parse::<f64>().is_ok() {
+        return None;
+    }
+    doudou_text::parse_duration(text)
+}
+
+/// Parses `failed`, a class such as `5xx`, or a status such as `404`.
 fn status(text: &str) -> Option<Status> {
-    Some(match *text.to_ascii_lowercase().as_bytes() {
-        [class @ b'1'..=b'5', b'x', b'x'] => {
-            let first = u16::from(class - b'0') * 100;
-            Status::Codes(first..=first + 99)
-        }
-        _ if text.eq_ignore_ascii_case("failed") => Status::Failed,
-        _ => {
-            let code = text.parse().ok().filter(|code| (100..1000).contains(code))?;
-            Status::Codes(code..=code)
-        }
-    })
+    if text.eq_ignore_ascii_case("failed") {
+        return Some(Status::Failed);
+    }
+    if let [class @ b'1'..=b'5', b'x' | b'X', b'x' | b'X'] = *text.as_bytes() {
+        let first = u16::from(class - b'0') * 100;
+        return Some(Status::Codes(first..=first + 99));
+    }
+    let code = text.parse().ok().filter(|code| (100..1000).contains(code))?;
+    Some(Status::Codes(code..=code))
 }

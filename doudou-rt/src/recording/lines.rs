@@ -47,6 +47,46 @@ impl Row {
     pub(crate) fn label(&self) -> &str {
         self.short.as_ref().unwrap_or(&self.name)
     }
+
+    /// Returns the time that the row took. Concurrent runs take less time than their sum.
+    fn elapsed_ms(&self) -> f64 {
+        self.duration_ms.min(self.end_ms - self.start_ms)
+    }
+
+    /// Adds the runs of a row that did the same.
+    fn absorb(&mut self, repeat: &Self) {
+        self.count = self.count.saturating_add(repeat.count);
+        self.duration_ms += repeat.duration_ms;
+        self.end_ms = self.end_ms.max(repeat.end_ms);
+        self.longest_ms = self.longest_ms.max(repeat.longest_ms);
+        if self.node != repeat.node {
+            self.node = "several nodes".into();
+        }
+    }
+}
+
+/// The properties in which rows must agree to be folded.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FoldKey {
+    depth: usize,
+    name: String,
+    status: Option<u16>,
+    failed: bool,
+    unfinished: bool,
+}
+
+impl FoldKey {
+    fn of(row: &Row) -> Self {
+        // A call's label names the service, so calls to different nodes of it are folded too.
+        let name = if row.kind == "call" { row.label() } else { &row.name };
+        Self {
+            depth: row.depth,
+            name: name.to_owned(),
+            status: row.status,
+            failed: row.failed,
+            unfinished: row.unfinished,
+        }
+    }
 }
 
 /// Splits rows into the first with its descendants, and each of its siblings with theirs.
@@ -60,14 +100,16 @@ pub(super) fn of(rows: &[Row]) -> Vec<Row> {
     let mut trees: Vec<&[Row]> = trees(rows).collect();
     // Answers take different times to arrive, so a job may seem older than its request.
     trees[1..].sort_by(|one, other| other[0].age_ms.total_cmp(&one[0].age_ms));
-    let busy: f64 = trees.iter().map(|tree| tree[0].duration_ms).sum();
-    let mut zero = rows[0].age_ms;
+    let busy_ms: f64 = trees.iter().map(|tree| tree[0].duration_ms).sum();
+
+    // The age of the axis's zero, and the position on the axis at which the lines so far end.
+    let mut zero_age_ms = rows[0].age_ms;
     let mut end = 0.0_f64;
     let mut lines = Vec::new();
     for tree in trees {
-        let pause = zero - tree[0].age_ms - end;
-        if pause > busy {
-            zero -= pause;
+        let pause = zero_age_ms - tree[0].age_ms - end;
+        if pause > busy_ms {
+            zero_age_ms -= pause;
             let name = format!("{} later; the axis leaves this pause out", Millis(pause));
             lines.push(Row {
                 kind: "pause".into(),
@@ -77,7 +119,7 @@ pub(super) fn of(rows: &[Row]) -> Vec<Row> {
                 ..Row::default()
             });
         }
-        let offset = (zero - tree[0].age_ms).max(0.0);
+        let offset = (zero_age_ms - tree[0].age_ms).max(0.0);
         for row in folded(tree) {
             end = end.max(row.end_ms + offset);
             lines.push(Row { start_ms: row.start_ms + offset, end_ms: row.end_ms + offset, ..row });
@@ -89,40 +131,43 @@ pub(super) fn of(rows: &[Row]) -> Vec<Row> {
 /// Adds siblings that did the same to the first of them, also if others ran in between.
 fn folded(tree: &[Row]) -> Vec<Row> {
     let mut children: Vec<Vec<Row>> = trees(&tree[1..]).map(folded).collect();
-    let mut groups = BTreeMap::<Vec<_>, Vec<usize>>::new();
+
+    // Children did the same if they and all their descendants have the same keys.
+    let mut groups = BTreeMap::<Vec<FoldKey>, Vec<usize>>::new();
     for (index, child) in children.iter().enumerate() {
-        let outline = child.iter().map(|row| {
-            let name = if row.kind == "call" { row.label() } else { &row.name };
-            (row.depth, name.to_owned(), row.status, row.failed, row.unfinished)
-        });
-        groups.entry(outline.collect()).or_default().push(index);
+        let keys = child.iter().map(FoldKey::of).collect();
+        groups.entry(keys).or_default().push(index);
     }
+
     for group in groups.values().filter(|group| group.len() as u64 >= REPEATED) {
+        let first = group[0];
         for &index in &group[1..] {
             let repeat = std::mem::take(&mut children[index]);
-            for (sum, row) in children[group[0]].iter_mut().zip(repeat) {
-                sum.count = sum.count.saturating_add(row.count);
-                sum.duration_ms += row.duration_ms;
-                sum.end_ms = sum.end_ms.max(row.end_ms);
-                sum.longest_ms = sum.longest_ms.max(row.longest_ms);
-                if sum.node != row.node {
-                    sum.node = "several nodes".into();
-                }
+            for (sum, row) in children[first].iter_mut().zip(&repeat) {
+                sum.absorb(row);
             }
         }
     }
-    [tree[0].clone()].into_iter().chain(children.into_iter().flatten()).collect()
+
+    let mut rows = vec![tree[0].clone()];
+    rows.extend(children.into_iter().flatten());
+    rows
 }
 
 /// Extends each failed call up to its retry, because the pause isn't time in the caller's code.
 fn with_backoffs(tree: &[Row]) -> Vec<Row> {
     let mut rows = tree.to_vec();
     for (index, row) in rows.iter_mut().enumerate() {
-        if row.kind == "call"
-            && (row.failed || row.status == Some(429))
-            && let Some(next) =
-                tree[index + 1..].iter().find(|next| next.depth <= row.depth && next.kind != "log")
-            && (next.depth, next.label()) == (row.depth, row.label())
+        let may_be_retried = row.kind == "call" && (row.failed || row.status == Some(429));
+        if !may_be_retried {
+            continue;
+        }
+        // The retry is the next sibling other than a log line, if that is the same call.
+        let next =
+            tree[index + 1..].iter().find(|next| next.depth <= row.depth && next.kind != "log");
+        if let Some(next) = next
+            && next.depth == row.depth
+            && next.label() == row.label()
         {
             row.end_ms = row.end_ms.max(next.start_ms);
             row.duration_ms = row.end_ms - row.start_ms;
@@ -134,14 +179,9 @@ fn with_backoffs(tree: &[Row]) -> Vec<Row> {
 /// Names the line of the first tree with the most time that its children don't explain.
 pub(super) fn longest(rows: &[Row]) -> Option<Hint> {
     let lines = folded(&with_backoffs(trees(rows).next()?));
-    // Concurrent runs take less time than their sum.
-    let took = |row: &Row| row.duration_ms.min(row.end_ms - row.start_ms);
-    let own_times = lines.iter().enumerate().map(|(index, row)| {
-        let below = lines[index + 1..].iter().take_while(|next| next.depth > row.depth);
-        let children = below.filter(|next| next.depth == row.depth + 1);
-        (row, took(row) - children.map(took).sum::<f64>())
-    });
-    let (row, own) = own_times.max_by(|one, other| one.1.total_cmp(&other.1))?;
+    let self_times = lines.iter().enumerate().map(|(index, row)| (row, self_time(&lines, index)));
+    let (row, self_ms) = self_times.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+
     let what = match (&*row.kind, row.count) {
         ("request" | "job" | "span", _) => "the code".to_owned(),
         (kind, 2..) => format!("{} {kind}s", row.count),
@@ -149,13 +189,21 @@ pub(super) fn longest(rows: &[Row]) -> Option<Hint> {
         (kind, _) => format!("a {kind}"),
     };
     let of = if row.kind == "call" { "from" } else { "of" };
-    let share = (own / lines[0].duration_ms * 100.0).min(100.0);
+    let share = (self_ms / lines[0].duration_ms * 100.0).min(100.0);
     let text = format!(
         "{share:.0}\u{a0}% of the time ({}) is in {what} {of} {}",
-        Millis(own),
+        Millis(self_ms),
         row.service
     );
     Some(Hint { text, name: row.label().to_owned() })
+}
+
+/// Returns the milliseconds that the line at `index` took outside of its children.
+fn self_time(lines: &[Row], index: usize) -> f64 {
+    let row = &lines[index];
+    let descendants = lines[index + 1..].iter().take_while(|next| next.depth > row.depth);
+    let children = descendants.filter(|next| next.depth == row.depth + 1);
+    row.elapsed_ms() - children.map(Row::elapsed_ms).sum::<f64>()
 }
 
 /// Names the innermost logged error of the first tree that failed, or else its failed span.
@@ -171,12 +219,18 @@ pub(super) fn error(rows: &[Row]) -> Option<Hint> {
 
 /// Replaces the middle of each long list of columns or placeholders by its length.
 pub(crate) fn short_sql(sql: &str) -> String {
+    // The first and the last item of a list include the SQL around it, so they aren't plain.
     let is_plain = |item: &str| !item.contains([' ', '\n', '(', ')', '\'', '…']);
     let items: Vec<&str> = sql.split(", ").collect();
-    let runs = items.chunk_by(|one, next| is_plain(one) && is_plain(next));
-    let runs =
-        runs.map(|run| if run.len() < 3 { run.join(", ") } else { format!("…{} more", run.len()) });
-    runs.collect::<Vec<_>>().join(", ")
+    let mut pieces = Vec::new();
+    for run in items.chunk_by(|one, next| is_plain(one) && is_plain(next)) {
+        if run.len() < 3 {
+            pieces.push(run.join(", "));
+        } else {
+            pieces.push(format!("…{} more", run.len()));
+        }
+    }
+    pieces.join(", ")
 }
 
 /// Displays milliseconds with about three digits.

@@ -7,7 +7,7 @@ use doudou_cluster::{Member, Members};
 use doudou_context::recording::{Kind, Origin};
 use serde::{Deserialize, Serialize};
 
-use super::part::{Part, Span, caller};
+use super::part::{MissingPart, Part, Span, caller};
 use super::peers::{Silence, listens_at, member_at};
 use super::{Filter, Peers, Question, Records, Summary};
 
@@ -75,7 +75,8 @@ impl Records {
             for (name, reply) in cluster.ask(&others, &Question::List(parameters.to_vec())).await {
                 match reply {
                     Ok(Reply::List(more)) => requests.extend(more),
-                    other => notes.extend(other.err().map(|reason| format!("{name} {reason}."))),
+                    Ok(_) => {}
+                    Err(reason) => notes.push(format!("{name} {reason}.")),
                 }
             }
         }
@@ -114,7 +115,8 @@ impl Records {
                         gathered.parts.extend(parts);
                         FORGOTTEN
                     }
-                    other => other.err().unwrap_or(FORGOTTEN),
+                    Ok(_) => FORGOTTEN,
+                    Err(reason) => reason,
                 };
                 gathered.asked.insert(name, reason);
             }
@@ -130,18 +132,28 @@ impl Records {
         for recording in self.recorder.recordings() {
             let entry = recording.entry();
             if matches!(entry.origin, Origin::Request { .. }) {
-                callers.insert(caller(&entry).map_or_else(|| CLIENTS.to_owned(), |(_, name)| name));
+                let name = match caller(&entry) {
+                    Some(caller) => caller.service,
+                    None => CLIENTS.to_owned(),
+                };
+                callers.insert(name);
             }
             for span in entry.spans.iter().filter(|span| span.kind == Kind::Call) {
-                origins.extend(
-                    entry.text(span.text).split_once(' ').map(|(_, origin)| origin.to_owned()),
-                );
+                if let Some((_method, origin)) = entry.text(span.text).split_once(' ') {
+                    origins.insert(origin.to_owned());
+                }
             }
         }
         let callees = origins.iter().map(|origin| self.callee(origin)).collect();
-        let incoming = limited(callers, "callers").map(|caller| (caller, self.service.clone()));
-        let outgoing = limited(callees, "callees").map(|callee| (self.service.clone(), callee));
-        incoming.chain(outgoing).collect()
+
+        let mut edges = BTreeSet::new();
+        for caller in limited(callers, "callers") {
+            edges.insert((caller, self.service.clone()));
+        }
+        for callee in limited(callees, "callees") {
+            edges.insert((self.service.clone(), callee));
+        }
+        edges
     }
 
     /// Returns the service at an origin, or the origin if its service is unknown.
@@ -152,11 +164,16 @@ impl Records {
 }
 
 /// Replaces the names beyond the limit by their number.
-fn limited(names: BTreeSet<String>, noun: &str) -> impl Iterator<Item = String> {
+fn limited(names: BTreeSet<String>, noun: &str) -> Vec<String> {
     let rest = names.len().saturating_sub(MAX_NEIGHBOURS);
-    names.into_iter().take(MAX_NEIGHBOURS).chain((rest > 0).then(|| format!("{rest} more {noun}")))
+    let mut shown: Vec<String> = names.into_iter().take(MAX_NEIGHBOURS).collect();
+    if rest > 0 {
+        shown.push(format!("{rest} more {noun}"));
+    }
+    shown
 }
 
+/// The reason why a member that has answered may lack a part.
 const FORGOTTEN: Silence =
     Silence("has no record: the request still runs, or newer ones have displaced it", None);
 
@@ -178,18 +195,19 @@ impl Gathered {
         notes
     }
 
-    /// Returns whether a member listens at an origin, and why its part is missing.
-    pub(super) fn why_missing(&self, origin: &str) -> (bool, String) {
+    /// Explains why a call to an origin has no part.
+    pub(super) fn why_missing(&self, origin: &str) -> MissingPart {
         let Some(member) = self.members.as_ref().and_then(|members| member_at(members, origin))
         else {
-            return (false, format!("no record from {origin}: it is not a member of this cluster"));
+            let reason = format!("no record from {origin}: it is not a member of this cluster");
+            return MissingPart { is_member: false, reason };
         };
         let reason = match self.asked.get(&member.name) {
             Some(reason) => *reason,
             None if member.state.is_active() => Silence("wasn't asked", None),
             None => Silence("is no longer running", None),
         };
-        (true, format!("{} {reason}", member.name))
+        MissingPart { is_member: true, reason: format!("{} {reason}", member.name) }
     }
 }
 
@@ -197,10 +215,6 @@ impl Gathered {
 fn involves(part: &Part, member: &Member, members: &Members) -> bool {
     let is_caller =
         member.record.as_ref().is_some_and(|record| record.service == part.summary.caller);
-    is_caller
-        || part
-            .spans
-            .iter()
-            .filter_map(Span::origin)
-            .any(|origin| listens_at(member, origin, members))
+    let mut called_origins = part.spans.iter().filter_map(Span::origin);
+    is_caller || called_origins.any(|origin| listens_at(member, origin, members))
 }

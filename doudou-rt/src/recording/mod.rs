@@ -17,7 +17,7 @@ use doudou_context::recording::{Entry, Origin, Recorder};
 use filter::Filter;
 pub(crate) use lines::{Millis, REPEATED, Row, short_sql};
 pub(crate) use members::List;
-use part::Part;
+use part::{MissingPart, Part};
 pub(crate) use part::{Summary, cut};
 pub(crate) use peers::{Peers, Question};
 pub(crate) use subscriber::RecordingLayer;
@@ -120,11 +120,18 @@ impl Records {
         if !filter.covers(&self.service, &node) {
             return Vec::new();
         }
-        let summaries = self.recorder.recordings().into_iter().filter_map(|recording| {
+
+        let mut summaries = Vec::new();
+        for recording in self.recorder.recordings() {
             let entry = recording.entry();
-            filter.matches(&entry, || self.title(&entry)).then(|| self.summary(&entry, &node))
-        });
-        summaries.take(filter.limit + 1).collect()
+            if filter.matches(&entry, || self.title(&entry)) {
+                summaries.push(self.summary(&entry, &node));
+            }
+            if summaries.len() > filter.limit {
+                break;
+            }
+        }
+        summaries
     }
 
     /// Returns this node's newest entries with a request id, from the oldest of them.
@@ -160,7 +167,7 @@ impl Records {
 
     /// Returns the waterfall of one entry, without the parts of its callees.
     pub(crate) fn own_waterfall(&self, entry: &Entry) -> Option<Waterfall> {
-        Waterfall::new(self, &[self.part(entry, "")], &|_| (false, String::new()))
+        Waterfall::new(self, &[self.part(entry, "")], &|_| MissingPart::default())
     }
 }
 
@@ -168,8 +175,10 @@ impl Records {
 fn names_a_collector() -> bool {
     let get = |name| std::env::var(name).unwrap_or_default().trim().to_ascii_lowercase();
     let endpoints = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
+    let has_endpoint = endpoints.into_iter().any(|name| !get(name).is_empty());
+    let is_disabled = get("OTEL_SDK_DISABLED") == "true";
     let exporters = get("OTEL_TRACES_EXPORTER");
-    endpoints.into_iter().any(|name| !get(name).is_empty())
-        && get("OTEL_SDK_DISABLED") != "true"
-        && (exporters.is_empty() || exporters.split(',').any(|exporter| exporter.trim() == "otlp"))
+    let uses_otlp =
+        exporters.is_empty() || exporters.split(',').any(|exporter| exporter.trim() == "otlp");
+    has_endpoint && !is_disabled && uses_otlp
 }

@@ -34,6 +34,9 @@ use crate::service::BoxFuture;
 /// The time for which a stopping server waits for the collector.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The trace flag for a random trace id.
+const RANDOM_TRACE_ID: u8 = 0b10;
+
 #[derive(Debug)]
 struct Otlp {
     records: Weak<Records>,
@@ -97,14 +100,8 @@ impl SpanExporter for Collector {
 /// Starts to export. Returns a future that sends the last spans. A wrong setting is only logged,
 /// because the service can work without traces.
 pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
-    for name in std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
-        let ends = ["_CERTIFICATE", "_CLIENT_KEY", "_LIMIT"];
-        if name.starts_with("OTEL_") && ends.iter().any(|end| name.ends_with(end)) {
-            tracing::warn!(
-                "{name} has no effect on doudou's spans; send them to a local collector that applies it"
-            );
-        }
-    }
+    warn_about_ignored_variables();
+
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
     let exporter = exporter.inspect_err(|error| {
         tracing::error!(%error, "no spans are exported; check the variables OTEL_EXPORTER_OTLP_*");
@@ -116,13 +113,9 @@ pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
         tracing_subscriber::registry().with(rejection.clone()).with(LevelFilter::WARN).into();
     let error = records.export_error.clone();
     let collector = Collector { exporter: exporter.ok()?, error, rejection, listener };
+
     let mut processor = BatchSpanProcessor::builder(collector).build();
-    let mut resource = Resource::builder();
-    let name = Resource::builder().build().get(&Key::from_static_str("service.name"));
-    if name.is_none_or(|name| name.as_str().starts_with("unknown_service")) {
-        resource = resource.with_service_name(records.service.clone());
-    }
-    processor.set_resource(&resource.build());
+    processor.set_resource(&resource(&records.service));
     let processor = Arc::new(processor);
     records.recorder.export_to(Box::new(Otlp {
         records: Arc::downgrade(records),
@@ -132,6 +125,7 @@ pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
             .with_version(env!("CARGO_PKG_VERSION"))
             .build(),
     }));
+
     Some(Box::pin(async move {
         let end =
             tokio::task::spawn_blocking(move || processor.shutdown_with_timeout(FLUSH_TIMEOUT))
@@ -142,6 +136,28 @@ pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
     }))
 }
 
+/// Logs a warning for each variable of OpenTelemetry that this export doesn't support.
+fn warn_about_ignored_variables() {
+    for name in std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
+        let ends = ["_CERTIFICATE", "_CLIENT_KEY", "_LIMIT"];
+        if name.starts_with("OTEL_") && ends.iter().any(|end| name.ends_with(end)) {
+            tracing::warn!(
+                "{name} has no effect on doudou's spans; send them to a local collector that applies it"
+            );
+        }
+    }
+}
+
+/// Returns the resource of all spans. It is named `service`, unless the environment names it.
+fn resource(service: &str) -> Resource {
+    let mut builder = Resource::builder();
+    let name = Resource::builder().build().get(&Key::from_static_str("service.name"));
+    if name.is_none_or(|name| name.as_str().starts_with("unknown_service")) {
+        builder = builder.with_service_name(service.to_owned());
+    }
+    builder.build()
+}
+
 impl Exporter for Otlp {
     fn begin(&self, parent: Option<&TraceContext>) -> Option<TraceContext> {
         let Config { sampler, id_generator: ids, .. } = &self.config;
@@ -150,9 +166,11 @@ impl Exporter for Otlp {
         let context = remote.map(|remote| Context::new().with_remote_span_context(remote));
         let result =
             sampler.should_sample(context.as_ref(), trace, "", &SpanKind::Server, &[], &[]);
+        let is_sampled = result.decision == SamplingDecision::RecordAndSample;
+
         // The caller's flag for a random trace id is passed on.
-        let random = parent.map_or(0, |parent| parent.flags() & 2);
-        let flags = random | u8::from(result.decision == SamplingDecision::RecordAndSample);
+        let random_flag = parent.map_or(0, |parent| parent.flags() & RANDOM_TRACE_ID);
+        let flags = random_flag | u8::from(is_sampled);
         let state = parent.and_then(|parent| parent.state()?.parse().ok());
         TraceContext::of_recorded_span(trace.to_bytes(), ids.new_span_id().to_bytes(), flags, state)
     }
@@ -160,60 +178,98 @@ impl Exporter for Otlp {
     fn end(&self, entry: &Entry, traced: &Traced) {
         let Some(records) = self.records.upgrade() else { return };
         let part = records.part(entry, "");
-        let zero = SystemTime::now() - entry.start.elapsed();
-        let time = |millis: f64| zero + Duration::from_secs_f64(millis / 1000.0);
-        let (name, span_kind, attributes) = describe_root(entry, &part, records.scheme);
-        let root = SpanData {
-            span_context: span_context(&traced.own, false),
-            parent_span_id: traced
-                .parent
-                .map_or(SpanId::INVALID, |id| SpanId::from_bytes(id.to_bytes())),
-            parent_span_is_remote: traced.parent.is_some(),
+        let start = SystemTime::now() - entry.start.elapsed();
+        let converter = Converter { entry, traced, scope: &self.scope, start };
+
+        // The root is at 0, and each span is one after its index. A log line becomes an event of
+        // its parent, and leaves a `None`.
+        let mut converted = vec![Some(converter.root(&part, records.scheme))];
+        for (index, span) in part.spans.iter().enumerate() {
+            let parent_position = span.parent.map_or(0, |parent| parent + 1);
+            let data = match converted.get_mut(parent_position) {
+                Some(Some(parent)) if span.kind == "log" => {
+                    parent.events.events.push(converter.event(span));
+                    None
+                }
+                Some(Some(parent)) => {
+                    Some(converter.child(span, index, parent.span_context.span_id()))
+                }
+                Some(None) | None => None,
+            };
+            converted.push(data);
+        }
+
+        for span in converted.into_iter().flatten() {
+            self.processor.on_end(span);
+        }
+    }
+}
+
+/// Converts the spans of one entry to the types of OpenTelemetry.
+struct Converter<'a> {
+    entry: &'a Entry,
+    traced: &'a Traced,
+    scope: &'a InstrumentationScope,
+    /// The start of the entry by the system's clock.
+    start: SystemTime,
+}
+
+impl Converter<'_> {
+    /// Returns the time that is `millis` after the start of the entry.
+    fn time(&self, millis: f64) -> SystemTime {
+        self.start + Duration::from_secs_f64(millis / 1000.0)
+    }
+
+    /// Returns the span of the request or the job itself.
+    fn root(&self, part: &Part, scheme: &'static str) -> SpanData {
+        let (name, span_kind, attributes) = describe_root(self.entry, part, scheme);
+        let parent = self.traced.parent;
+        SpanData {
+            span_context: span_context(&self.traced.own, false),
+            parent_span_id: parent.map_or(SpanId::INVALID, |id| SpanId::from_bytes(id.to_bytes())),
+            parent_span_is_remote: parent.is_some(),
             span_kind,
             name: name.into(),
-            start_time: zero,
-            end_time: time(part.summary.duration_ms),
+            start_time: self.start,
+            end_time: self.time(part.summary.duration_ms),
             attributes,
             dropped_attributes_count: 0,
             events: SpanEvents::default(),
             links: SpanLinks::default(),
             status: status(part.summary.failed),
             instrumentation_scope: self.scope.clone(),
-        };
-        // The root is at 0, and each span is one after its index. A log line is an event.
-        let mut all = vec![Some(root)];
-        for (index, span) in part.spans.iter().enumerate() {
-            let parent = all.get_mut(span.parent.map_or(0, |parent| parent + 1));
-            let data = match parent.and_then(Option::as_mut) {
-                Some(parent) if span.kind == "log" => {
-                    let event = Event::new(span.name.clone(), time(span.start_ms), Vec::new(), 0);
-                    parent.events.events.push(event);
-                    None
-                }
-                Some(parent) => {
-                    let (name, span_kind, attributes) = describe(span, entry.spans[index].system);
-                    Some(SpanData {
-                        span_context: span_context(&traced.span(index), false),
-                        parent_span_id: parent.span_context.span_id(),
-                        parent_span_is_remote: false,
-                        span_kind,
-                        name: name.to_owned().into(),
-                        start_time: time(span.start_ms),
-                        end_time: time(span.start_ms + span.duration_ms),
-                        attributes,
-                        dropped_attributes_count: 0,
-                        events: SpanEvents::default(),
-                        links: SpanLinks::default(),
-                        status: status(span.failed || span.status >= Some(400)),
-                        instrumentation_scope: self.scope.clone(),
-                    })
-                }
-                None => None,
-            };
-            all.push(data);
         }
-        all.into_iter().flatten().for_each(|span| self.processor.on_end(span));
     }
+
+    /// Converts `span`, which has this index in the entry.
+    fn child(&self, span: &Span, index: usize, parent_span_id: SpanId) -> SpanData {
+        let (name, span_kind, attributes) = describe(span, self.entry.spans[index].system);
+        SpanData {
+            span_context: span_context(&self.traced.span(index), false),
+            parent_span_id,
+            parent_span_is_remote: false,
+            span_kind,
+            name: name.to_owned().into(),
+            start_time: self.time(span.start_ms),
+            end_time: self.time(span.start_ms + span.duration_ms),
+            attributes,
+            dropped_attributes_count: 0,
+            events: SpanEvents::default(),
+            links: SpanLinks::default(),
+            status: status(is_error(span)),
+            instrumentation_scope: self.scope.clone(),
+        }
+    }
+
+    /// Converts a log line.
+    fn event(&self, line: &Span) -> Event {
+        Event::new(line.name.clone(), self.time(line.start_ms), Vec::new(), 0)
+    }
+}
+
+/// Whether a span is exported as an error. Unlike for the root, a 4xx status counts too.
+fn is_error(span: &Span) -> bool {
+    span.failed || span.status.is_some_and(|status| status >= 400)
 }
 
 fn span_context(trace: &TraceContext, is_remote: bool) -> SpanContext {
@@ -233,8 +289,12 @@ fn status(failed: bool) -> Status {
 /// Returns the attributes of an HTTP status, and of a failure.
 fn outcome(status: Option<u16>, failed: bool) -> impl Iterator<Item = KeyValue> {
     let code = status.map(|status| KeyValue::new("http.response.status_code", i64::from(status)));
-    let error = || status.map_or_else(|| "_OTHER".to_owned(), |status| status.to_string());
-    code.into_iter().chain(failed.then(|| KeyValue::new("error.type", error())))
+    let error = match status {
+        _ if !failed => None,
+        Some(status) => Some(KeyValue::new("error.type", status.to_string())),
+        None => Some(KeyValue::new("error.type", "_OTHER".to_owned())),
+    };
+    code.into_iter().chain(error)
 }
 
 /// Returns the name, kind and attributes of a request or a job, as the semantic conventions say.
@@ -270,59 +330,65 @@ fn method(name: &str) -> KeyValue {
     KeyValue::new("http.request.method", known.find(|known| *known == name).unwrap_or("_OTHER"))
 }
 
-/// Replaces the strings in a statement, which raw SQL may have. The dialects differ in
-/// their escapes, so all from the first string to the last goes.
+/// Replaces the string literals in a statement, which raw SQL may have. The dialects differ in
+/// their escapes, so one `?` replaces everything from the first literal to the last.
 fn without_texts(sql: &str, system: &str) -> String {
-    // `$tag$` begins a string, and so does `"` in the systems that quote names with backticks.
-    let quotes_texts = matches!(system, "MySQL" | "MariaDB");
-    let other = sql.match_indices(['$', '"']).find_map(|(at, mark)| match mark {
-        "$" => (!sql[at + 1..].starts_with(char::is_numeric)).then_some(at),
-        _ => quotes_texts.then_some(at),
-    });
-    let Some(start) = sql.find('\'').into_iter().chain(other).min() else {
-        return sql.to_owned();
-    };
-    // The statement may be cut off within a string.
+    let other_quote = find_other_quote(sql, system);
+    let first_quote = [sql.find('\''), other_quote].into_iter().flatten().min();
+    let Some(start) = first_quote else { return sql.to_owned() };
+
+    // The text after the last `'` is kept only if it is sure to be outside of a literal. The
+    // statement may have escaped quotes, or be cut off within a literal.
     let is_closed = sql.matches('\'').count().is_multiple_of(2)
         && !sql.contains(['\\', '…'])
-        && other.is_none();
-    let rest = sql.rsplit_once('\'').filter(|_| is_closed).map_or("", |(_, rest)| rest);
+        && other_quote.is_none();
+    let rest = match sql.rsplit_once('\'') {
+        Some((_, rest)) if is_closed => rest,
+        _ => "",
+    };
     format!("{}?{rest}", &sql[..start])
+}
+
+/// Returns the position of the first character other than `'` that may begin a string literal.
+fn find_other_quote(sql: &str, system: &str) -> Option<usize> {
+    for (at, mark) in sql.match_indices(['$', '"']) {
+        let begins_literal = if mark == "$" {
+            // `$tag$` begins a literal, but `$1` is a placeholder.
+            !sql[at + 1..].starts_with(char::is_numeric)
+        } else {
+            // `"` begins one in the systems that quote names with backticks.
+            matches!(system, "MySQL" | "MariaDB")
+        };
+        if begins_literal {
+            return Some(at);
+        }
+    }
+    None
 }
 
 /// Replaces the numbers in a statement, but not those in names and placeholders.
 fn without_numbers(sql: &str) -> String {
     let is_separator = |letter: char| !letter.is_alphanumeric() && !"_$?.".contains(letter);
-    let words = sql.split_inclusive(is_separator).flat_map(|word| {
-        let end = &word[word.trim_end_matches(is_separator).len()..];
-        if word.trim_start_matches('.').starts_with(char::is_numeric) {
-            ["?", end]
-        } else {
-            [word, ""]
-        }
-    });
-    words.collect()
+    let mut redacted = String::with_capacity(sql.len());
+    for piece in sql.split_inclusive(is_separator) {
+        let word = piece.trim_end_matches(is_separator);
+        let separator = &piece[word.len()..];
+        let is_number = word.trim_start_matches('.').starts_with(char::is_numeric);
+        redacted.push_str(if is_number { "?" } else { word });
+        redacted.push_str(separator);
+    }
+    redacted
 }
 
 /// Returns the name, kind and attributes of a span.
 fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValue>) {
     let first_word = span.name.split_whitespace().next().unwrap_or_default();
-    let mut attributes: Vec<_> =
-        outcome(span.status, span.failed || span.status >= Some(400)).collect();
+    let mut attributes: Vec<_> = outcome(span.status, is_error(span)).collect();
     match &*span.kind {
         "call" => {
             attributes.push(method(first_word));
-            // Only the callee knows which parts of its paths are secret. Its span has the path.
-            attributes.extend(
-                span.origin().map(|origin| KeyValue::new("url.full", format!("{origin}/REDACTED"))),
-            );
-            let authority =
-                span.origin().and_then(|origin| origin.split_once("://")?.1.rsplit_once(':'));
-            if let Some((host, port)) = authority {
-                let host = host.trim_matches(['[', ']']).to_owned();
-                attributes.push(KeyValue::new("server.address", host));
-                attributes
-                    .extend(port.parse::<i64>().map(|port| KeyValue::new("server.port", port)));
+            if let Some(origin) = span.origin() {
+                add_origin(&mut attributes, origin);
             }
             (first_word, SpanKind::Client, attributes)
         }
@@ -335,6 +401,20 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
             (first_word, SpanKind::Client, attributes)
         }
         _ => (&span.name, SpanKind::Internal, attributes),
+    }
+}
+
+/// Adds the attributes for the origin `SCHEME://HOST:PORT` of a call.
+fn add_origin(attributes: &mut Vec<KeyValue>, origin: &str) {
+    // Only the callee knows which parts of its paths are secret. Its span has the path.
+    attributes.push(KeyValue::new("url.full", format!("{origin}/REDACTED")));
+
+    let Some((_scheme, authority)) = origin.split_once("://") else { return };
+    let Some((host, port)) = authority.rsplit_once(':') else { return };
+    let host = host.trim_matches(['[', ']']).to_owned();
+    attributes.push(KeyValue::new("server.address", host));
+    if let Ok(port) = port.parse::<i64>() {
+        attributes.push(KeyValue::new("server.port", port));
     }
 }
 

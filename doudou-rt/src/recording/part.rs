@@ -92,6 +92,21 @@ pub(super) struct Span {
     pub(super) unfinished: bool,
 }
 
+/// An explanation of why a call has no part.
+#[derive(Default)]
+pub(super) struct MissingPart {
+    /// Whether a member of the cluster listens at the call's origin.
+    pub(super) is_member: bool,
+    pub(super) reason: String,
+}
+
+/// The recorded service that sent a request.
+pub(super) struct Caller {
+    /// The id of its call, as in [`Part::parent`].
+    call_id: String,
+    pub(super) service: String,
+}
+
 impl Summary {
     /// Returns the caller with its tenant.
     pub(crate) fn origin(&self) -> String {
@@ -103,15 +118,23 @@ impl Summary {
 impl Span {
     /// Returns the scheme, host and port that a call went to.
     pub(super) fn origin(&self) -> Option<&str> {
-        Some(self.name.split_once(' ').filter(|_| self.kind == "call")?.1)
+        if self.kind != "call" {
+            return None;
+        }
+        let (_method, origin) = self.name.split_once(' ')?;
+        Some(origin)
     }
 }
 
 impl Records {
     pub(super) fn summary(&self, entry: &Entry, node: &str) -> Summary {
         let of_kind = |kind| entry.spans.iter().filter(move |span| span.kind == kind);
-        let path = matches!(entry.origin, Origin::Request { .. })
-            .then(|| self.redactor().target(&entry.text(entry.target), "", None));
+        let path = match entry.origin {
+            Origin::Request { .. } => {
+                Some(self.redactor().target(&entry.text(entry.target), "", None))
+            }
+            Origin::Job { .. } => None,
+        };
         let (_, repeats) = entry.most_repeated();
         let start = SystemTime::now() - entry.start.elapsed();
         Summary {
@@ -139,44 +162,10 @@ impl Records {
     pub(super) fn part(&self, entry: &Entry, node: &str) -> Part {
         let summary = self.summary(entry, node);
         let redactor = self.redactor();
-        let spans = entry.spans.iter().enumerate().map(|(index, span)| {
-            let start = span.start.saturating_duration_since(entry.start);
-            let is_wait = span.kind == Kind::Wait;
-            let rest = match entry.spans[index + 1..]
-                .iter()
-                .find(|next| !is_wait || next.kind != Kind::Log)
-            {
-                // The end of a cancelled statement or wait is unknown.
-                Some(next) if (is_wait || span.kind == Kind::Statement) && !summary.running => {
-                    next.start - span.start
-                }
-                _ => entry.took().saturating_sub(start),
-            };
-            let text = entry.text(span.text);
-            let (kind, name) = match span.kind {
-                Kind::Statement => ("statement", text.into_owned()),
-                Kind::Transaction => ("transaction", text.into_owned()),
-                Kind::Wait => ("wait", text.into_owned()),
-                Kind::Call => ("call", text.into_owned()),
-                Kind::Span => ("span", text.into_owned()),
-                // The subscriber doesn't know the names of the routes' credentials.
-                Kind::Log => ("log", redactor.text(&text)),
-            };
-            Span {
-                kind: kind.to_owned(),
-                parent: span.parent.map(usize::from),
-                name,
-                start_ms: millis(start),
-                duration_ms: millis(span.duration.unwrap_or(rest)),
-                count: span.count,
-                status: status(span.outcome),
-                failed: span.duration.is_some() && span.outcome.is_failure(),
-                unfinished: span.duration.is_none(),
-            }
-        });
+        let spans = (0..entry.spans.len()).map(|index| redacted_span(entry, index, &redactor));
         Part {
             key: summary.key.clone(),
-            parent: caller(entry).map(|(span, _)| span),
+            parent: caller(entry).map(|caller| caller.call_id),
             curl: summary.path.as_ref().map(|path| self.curl(entry, path)),
             spans: spans.collect(),
             omitted: entry.omitted,
@@ -196,30 +185,10 @@ impl Records {
         if entry.is_head_cut {
             return "# No command: the URL or the headers were too long to record.".to_owned();
         }
+
         let lines = entry.text(entry.headers);
-        let mut headers = HeaderMap::new();
-        let mut host = "localhost";
-        for (name, value) in lines.lines().filter_map(|line| line.split_once(':')) {
-            if name == "host" {
-                host = value;
-            } else if !NOT_REPEATED.contains(&name)
-                && let (Ok(name), Ok(value)) =
-                    (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes()))
-            {
-                headers.append(name, value);
-            }
-        }
-        let sent = |name: &str| lines.lines().find_map(|line| line.strip_prefix(name));
-        let has_type = sent("content-type:").is_some();
         let method = entry.text(entry.name);
-        let has_body = match sent("content-length:") {
-            Some(length) => length != "0",
-            // HTTP/2 needs no header for a body.
-            None => {
-                sent("transfer-encoding:").is_some()
-                    || has_type && !matches!(&*method, "GET" | "HEAD")
-            }
-        };
+        let has_body = has_body(&method, &lines);
         let mut command = match &*method {
             "GET" if !has_body => "curl -g".to_owned(),
             "HEAD" if !has_body => "curl -g -I".to_owned(),
@@ -228,16 +197,23 @@ impl Records {
         if path.contains("/.") {
             command += " --path-as-is";
         }
+        let host = lines.lines().rev().find_map(|line| line.strip_prefix("host:"));
+        let host = host.unwrap_or("localhost");
         command.extend([" ", &quote_for_posix(&format!("{}://{host}{path}", self.scheme))]);
-        for line in self.redactor().headers(&headers).lines() {
+
+        for line in self.redactor().headers(&headers_to_repeat(&lines)).lines() {
             // curl sends an empty header only in the form `name;`.
             let empty = line.strip_suffix(": ").map(|name| format!("{name};"));
             command.extend([" -H ", &quote_for_posix(empty.as_deref().unwrap_or(line))]);
         }
         if has_body {
-            command += if has_type { "" } else { " -H 'content-type:'" };
+            if header(&lines, "content-type").is_none() {
+                // This keeps curl from adding a content type of its own.
+                command += " -H 'content-type:'";
+            }
             command += " --data-binary @- < request-body";
         }
+
         if command.contains(|letter| needs_escape(letter) || letter == char::REPLACEMENT_CHARACTER)
         {
             return "# No command: the request has characters that can't be shown.".to_owned();
@@ -246,28 +222,111 @@ impl Records {
     }
 }
 
+/// Converts the entry's span at `index`.
+fn redacted_span(entry: &Entry, index: usize, redactor: &Redactor) -> Span {
+    let span = &entry.spans[index];
+    let text = entry.text(span.text);
+    let (kind, name) = match span.kind {
+        Kind::Statement => ("statement", text.into_owned()),
+        Kind::Transaction => ("transaction", text.into_owned()),
+        Kind::Wait => ("wait", text.into_owned()),
+        Kind::Call => ("call", text.into_owned()),
+        Kind::Span => ("span", text.into_owned()),
+        // The subscriber doesn't know the names of the routes' credentials.
+        Kind::Log => ("log", redactor.text(&text)),
+    };
+    let duration = span.duration.unwrap_or_else(|| estimated_duration(entry, index));
+    Span {
+        kind: kind.to_owned(),
+        parent: span.parent.map(usize::from),
+        name,
+        start_ms: millis(span.start.saturating_duration_since(entry.start)),
+        duration_ms: millis(duration),
+        count: span.count,
+        status: status(span.outcome),
+        failed: span.duration.is_some() && span.outcome.is_failure(),
+        unfinished: span.duration.is_none(),
+    }
+}
+
+/// Returns the duration to show for the unfinished span at `index`.
+fn estimated_duration(entry: &Entry, index: usize) -> Duration {
+    let span = &entry.spans[index];
+
+    // The end of a cancelled statement or wait is unknown, so it lasts until the next span.
+    let mut later_spans = entry.spans[index + 1..].iter();
+    let next = match span.kind {
+        Kind::Statement => later_spans.next(),
+        Kind::Wait => later_spans.find(|next| next.kind != Kind::Log),
+        _ => None,
+    };
+    let has_ended = entry.duration.is_some();
+    if has_ended && let Some(next) = next {
+        return next.start - span.start;
+    }
+
+    // Any other span lasts as long as the rest of its entry.
+    let start = span.start.saturating_duration_since(entry.start);
+    entry.took().saturating_sub(start)
+}
+
+/// Returns the first value of a header. `lines` is the text of [`Entry::headers`].
+fn header<'a>(lines: &'a str, name: &str) -> Option<&'a str> {
+    lines.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+}
+
+/// Whether a request with this method and these header lines had a body.
+fn has_body(method: &str, lines: &str) -> bool {
+    if let Some(length) = header(lines, "content-length") {
+        return length != "0";
+    }
+    if header(lines, "transfer-encoding").is_some() {
+        return true;
+    }
+    // HTTP/2 needs neither header for a body.
+    header(lines, "content-type").is_some() && !matches!(method, "GET" | "HEAD")
+}
+
+/// Parses header lines, without those in [`NOT_REPEATED`].
+fn headers_to_repeat(lines: &str) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    for (name, value) in lines.lines().filter_map(|line| line.split_once(':')) {
+        if !NOT_REPEATED.contains(&name)
+            && let Ok(name) = HeaderName::try_from(name)
+            && let Ok(value) = HeaderValue::from_bytes(value.as_bytes())
+        {
+            headers.append(name, value);
+        }
+    }
+    headers
+}
+
 /// Returns the calling service or else its address. For a job, it is the number of the attempt.
 pub(super) fn caller_name(entry: &Entry) -> String {
     match entry.origin {
-        Origin::Request { peer, .. } => {
-            caller(entry).map_or_else(|| peer.to_canonical().to_string(), |(_, name)| name)
-        }
+        Origin::Request { peer, .. } => match caller(entry) {
+            Some(caller) => caller.service,
+            None => peer.to_canonical().to_string(),
+        },
         Origin::Job { attempt } => format!("attempt {attempt}"),
     }
 }
 
-/// Returns the id of the call and the name of the service that sent a request.
-pub(super) fn caller(entry: &Entry) -> Option<(String, String)> {
+/// Returns the service that sent a request, if the request names it.
+pub(super) fn caller(entry: &Entry) -> Option<Caller> {
     let headers = entry.text(entry.headers);
     let mut lines = headers.lines().filter_map(|line| line.split_once(':'));
-    let (span, service) = lines.find(|(name, _)| X_REQUEST_CALLER == *name)?.1.split_once(' ')?;
-    Some((span.to_owned(), cut(service, 255)))
+    let (_, value) = lines.find(|(name, _)| X_REQUEST_CALLER == *name)?;
+    let (call_id, service) = value.split_once(' ')?;
+    Some(Caller { call_id: call_id.to_owned(), service: cut(service, 255) })
 }
 
 /// Keeps a number of characters, and marks a cut.
 pub(crate) fn cut(text: &str, characters: usize) -> String {
-    let end = text.char_indices().nth(characters);
-    end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    match text.char_indices().nth(characters) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
 }
 
 fn status(outcome: Outcome) -> Option<u16> {

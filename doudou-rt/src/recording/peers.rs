@@ -22,8 +22,12 @@ pub(crate) struct Silence(pub(crate) &'static str, pub(crate) Option<&'static st
 
 impl fmt::Display for Silence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.0)?;
-        self.1.map_or(Ok(()), |cure| write!(f, "; {cure}"))
+        let Self(reason, cure) = *self;
+        f.write_str(reason)?;
+        if let Some(cure) = cure {
+            write!(f, "; {cure}")?;
+        }
+        Ok(())
     }
 }
 
@@ -45,6 +49,25 @@ pub(crate) enum Question {
     Edges,
     List(Vec<(String, String)>),
     Status,
+}
+
+impl Question {
+    /// Returns the reason to show for a member whose answer is empty or unreadable.
+    fn unanswered(&self) -> Silence {
+        match self {
+            Self::Status => Silence(
+                "doesn't answer for its state",
+                Some("update its doudou, or set GDD_MANAGE_ENABLE=on"),
+            ),
+            Self::List(_) => Silence(
+                "doesn't answer for its requests",
+                Some("update its doudou, or set GDD_RECORD=on"),
+            ),
+            Self::Parts(_) | Self::Edges => {
+                Silence("doesn't record", Some("update it, or set GDD_RECORD=on"))
+            }
+        }
+    }
 }
 
 /// The cluster of a node.
@@ -97,12 +120,7 @@ impl Peers {
 
     /// Returns the other running members, without seeds and those that are only clients.
     pub(crate) fn servers(members: &Members) -> Vec<&Member> {
-        let serves = |member: &&Member| {
-            member.record.as_ref().is_none_or(|record| {
-                record.port != 0 && !matches!(&*record.services, [only] if only.name == "seed")
-            })
-        };
-        members.active().filter(|member| member.name != members.this).filter(serves).collect()
+        members.active().filter(|member| member.name != members.this && is_server(member)).collect()
     }
 
     /// Asks members at the same time. Returns each name with its reply, or the reason for none.
@@ -111,17 +129,7 @@ impl Peers {
         members: &[&Member],
         question: &Question,
     ) -> BTreeMap<Arc<str>, Result<T, Silence>> {
-        let unable = match question {
-            Question::Status => Silence(
-                "doesn't answer for its state",
-                Some("update its doudou, or set GDD_MANAGE_ENABLE=on"),
-            ),
-            Question::List(_) => Silence(
-                "doesn't answer for its requests",
-                Some("update its doudou, or set GDD_RECORD=on"),
-            ),
-            _ => Silence("doesn't record", Some("update it, or set GDD_RECORD=on")),
-        };
+        let unanswered = question.unanswered();
         let question: Arc<[u8]> = serde_json::to_vec(question).unwrap_or_default().into();
         let mut tasks = JoinSet::new();
         for (index, member) in members.iter().enumerate() {
@@ -130,19 +138,17 @@ impl Peers {
             let question = question.clone();
             tasks.spawn(async move {
                 if index >= MAX_MEMBERS {
-                    return (
-                        name,
-                        Err(Silence("wasn't asked, because the cluster is too large", None)),
-                    );
+                    let reason = Silence("wasn't asked, because the cluster is too large", None);
+                    return (name, Err(reason));
                 }
-                let reply = match questions.ask(address, &question, REPLY_TIMEOUT).await.as_deref()
-                {
+                let answer = questions.ask(address, &question, REPLY_TIMEOUT).await;
+                let reply = match answer.as_deref() {
                     None => Err(Silence("doesn't answer", None)),
                     Some(REFUSED) => Err(Silence(
                         "answers only members with a key",
                         Some("set GDD_MEM_SECRET_KEY on all nodes"),
                     )),
-                    Some(answer) => serde_json::from_slice(answer).map_err(|_| unable),
+                    Some(answer) => serde_json::from_slice(answer).map_err(|_| unanswered),
                 };
                 (name, reply)
             });
@@ -165,11 +171,15 @@ impl Peers {
     pub(crate) fn vanished(&self) -> BTreeMap<String, Member> {
         self.remember_former();
         let former = self.former.lock().unwrap_or_else(PoisonError::into_inner);
-        let services = former.iter().rev().filter_map(|member| {
-            let record = member.record.as_ref().filter(|record| record.port != 0)?;
-            Some((record.service.clone(), member.clone()))
-        });
-        let mut services: BTreeMap<_, _> = services.collect();
+        let mut services = BTreeMap::new();
+        // From the earliest, so that a member that stopped later replaces it.
+        for member in former.iter().rev() {
+            if let Some(record) = &member.record
+                && record.port != 0
+            {
+                services.insert(record.service.clone(), member.clone());
+            }
+        }
         for record in self.registry.members().active().filter_map(|member| member.record.as_ref()) {
             services.remove(&record.service);
         }
@@ -188,11 +198,21 @@ impl Peers {
     pub(super) fn service_at(&self, origin: &str) -> Option<String> {
         let members = self.registry.members();
         let former = self.former.lock().unwrap_or_else(PoisonError::into_inner);
-        let stopped = || former.iter().find(|member| listens_at(member, origin, &members));
-        Some(member_at(&members, origin).or_else(stopped)?.record.as_ref()?.service.clone())
+        let member = member_at(&members, origin)
+            .or_else(|| former.iter().find(|member| listens_at(member, origin, &members)))?;
+        let record = member.record.as_ref()?;
+        Some(record.service.clone())
     }
 }
 
+/// Whether a member is neither a seed nor only a client. One without a record counts as a server.
+fn is_server(member: &Member) -> bool {
+    let Some(record) = &member.record else { return true };
+    let is_seed = matches!(&*record.services, [only] if only.name == "seed");
+    record.port != 0 && !is_seed
+}
+
+/// Returns the member that serves an origin, preferably a running one.
 pub(super) fn member_at<'a>(members: &'a Members, origin: &str) -> Option<&'a Member> {
     members.active().chain(&members.all).find(|member| listens_at(member, origin, members))
 }
@@ -201,12 +221,16 @@ pub(super) fn member_at<'a>(members: &'a Members, origin: &str) -> Option<&'a Me
 pub(super) fn listens_at(member: &Member, origin: &str, members: &Members) -> bool {
     let authority = origin.split_once("://").and_then(|(_, rest)| rest.rsplit_once(':'));
     let (Some((host, port)), Some(record)) = (authority, &member.record) else { return false };
+    if port.parse() != Ok(record.port) {
+        return false;
+    }
+
     let ip = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
-    let is_local = host == "localhost" || ip.is_some_and(|ip| ip.is_loopback());
-    port.parse() == Ok(record.port)
-        && (ip == Some(member.address.ip())
-            || record.host.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(host))
-            || is_local && own_ip(members) == Some(member.address.ip()))
+    let has_ip = ip == Some(member.address.ip());
+    let has_name = record.host.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(host));
+    // A loopback origin means a member on this machine.
+    let is_loopback = host == "localhost" || ip.is_some_and(|ip| ip.is_loopback());
+    has_ip || has_name || (is_loopback && own_ip(members) == Some(member.address.ip()))
 }
 
 fn own_ip(members: &Members) -> Option<IpAddr> {

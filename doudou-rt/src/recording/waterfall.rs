@@ -8,13 +8,13 @@ use serde::Serialize;
 
 use super::Records;
 use super::lines::{self, Hint, REPEATED, Row};
-use super::part::{Part, Summary};
+use super::part::{MissingPart, Part, Span, Summary};
 
 const MAX_ROWS: usize = 5000;
 const MAX_DEPTH: usize = 100;
 
-/// Returns whether a member listens at an origin, and why its part is missing.
-type WhyMissing<'a> = &'a dyn Fn(&str) -> (bool, String);
+/// Explains why a call to an origin has no part.
+type WhyMissing<'a> = &'a dyn Fn(&str) -> MissingPart;
 
 /// Everything that the nodes remember of one request id.
 #[derive(Debug, Serialize)]
@@ -63,21 +63,7 @@ impl Waterfall {
         parts: &[Part],
         why_missing: WhyMissing<'_>,
     ) -> Option<Self> {
-        let has_parent = |part: &Part| {
-            let key =
-                part.parent.as_ref().and_then(|parent| parent.split_once('-')).map(|(key, _)| key);
-            parts.iter().any(|other| Some(&*other.key) == key)
-        };
-        // Requests come before the jobs that they stored. Parts with a parent come last, and
-        // begin a tree only if their call wasn't kept.
-        let mut order: Vec<usize> = (0..parts.len()).collect();
-        order.sort_by(|&one, &other| {
-            age(&parts[other].summary).total_cmp(&age(&parts[one].summary))
-        });
-        order.sort_by_cached_key(|&at| {
-            let part = &parts[at];
-            (has_parent(part), part.summary.path.is_none(), part.parent.is_some())
-        });
+        let order = placement_order(parts);
         let first = &parts[*order.first()?];
         let is_placed = vec![false; parts.len()];
         let mut builder =
@@ -101,6 +87,29 @@ impl Waterfall {
     }
 }
 
+/// Returns the indexes of the parts, in the order in which they may begin a tree.
+fn placement_order(parts: &[Part]) -> Vec<usize> {
+    // Both sorts are stable, so the oldest part comes first within each group of the second.
+    let mut order: Vec<usize> = (0..parts.len()).collect();
+    order.sort_by(|&one, &other| age(&parts[other].summary).total_cmp(&age(&parts[one].summary)));
+
+    // Requests come before the jobs that they stored. Parts with a parent come last, and begin a
+    // tree only if their call wasn't kept.
+    order.sort_by_cached_key(|&at| {
+        let part = &parts[at];
+        let is_job = part.summary.path.is_none();
+        (has_parent_among(part, parts), is_job, part.parent.is_some())
+    });
+    order
+}
+
+/// Whether one of `parts` made the call that sent `part`.
+fn has_parent_among(part: &Part, parts: &[Part]) -> bool {
+    let Some(call_id) = &part.parent else { return false };
+    let Some((parent_key, _)) = call_id.split_once('-') else { return false };
+    parts.iter().any(|other| other.key == parent_key)
+}
+
 impl Builder<'_> {
     fn push(&mut self, row: Row) {
         if self.rows.len() < MAX_ROWS {
@@ -112,13 +121,16 @@ impl Builder<'_> {
         }
     }
 
+    /// Adds the part with the index `at` and its spans, unless it has its place already.
     fn add_part(&mut self, at: usize, depth: usize, start_ms: f64) {
-        if std::mem::replace(&mut self.is_placed[at], true) {
+        if self.is_placed[at] {
             return;
         }
+        self.is_placed[at] = true;
+
         let parts = self.parts;
         let part = &parts[at];
-        let summary = &parts[at].summary;
+        let summary = &part.summary;
         self.omitted = self.omitted.saturating_add(part.omitted);
         self.push(Row {
             depth,
@@ -140,16 +152,13 @@ impl Builder<'_> {
 
     /// Adds the children of a span. `zero` is the start of their part.
     fn add_spans(&mut self, part: &Part, parent: Option<usize>, depth: usize, zero: f64) {
+        // Each span comes after its parent.
         let spans = part.spans.iter().enumerate().skip(parent.map_or(0, |parent| parent + 1));
         for (index, span) in spans.filter(|(_, span)| span.parent == parent) {
             if depth > MAX_DEPTH {
                 self.omitted += 1;
                 continue;
             }
-            let short = match span.origin() {
-                Some(origin) => Some(span.name.replace(origin, &self.records.callee(origin))),
-                None => (span.kind == "statement").then(|| lines::short_sql(&span.name)),
-            };
             let row = Row {
                 depth,
                 kind: span.kind.clone(),
@@ -162,7 +171,7 @@ impl Builder<'_> {
                 status: span.status,
                 failed: span.failed,
                 unfinished: span.unfinished,
-                short: short.filter(|short| *short != span.name),
+                short: self.short_name(span),
                 ..Row::default()
             };
             self.push(row.clone());
@@ -173,6 +182,17 @@ impl Builder<'_> {
         }
     }
 
+    /// Returns the text for [`Row::short`], if it differs from the span's name.
+    fn short_name(&self, span: &Span) -> Option<String> {
+        let short = match span.origin() {
+            Some(origin) => span.name.replace(origin, &self.records.callee(origin)),
+            None if span.kind == "statement" => lines::short_sql(&span.name),
+            None => return None,
+        };
+        if short == span.name { None } else { Some(short) }
+    }
+
+    /// Adds the parts that the call with this id caused, or else a row about the missing one.
     fn add_callee(&mut self, id: &str, origin: &str, call: &Row) {
         let parts = self.parts;
         let mut is_found = false;
@@ -186,23 +206,31 @@ impl Builder<'_> {
         if is_found {
             return;
         }
-        let (is_member, name) = (self.why_missing)(origin);
-        if is_member || call.status.is_some() {
+
+        let missing = (self.why_missing)(origin);
+        let was_answered = call.status.is_some();
+        if missing.is_member || was_answered {
             let depth = call.depth + 1;
             let kind = "missing".to_owned();
             let start_ms = call.start_ms;
-            self.push(Row { depth, kind, name, start_ms, ..Row::default() });
+            self.push(Row { depth, kind, name: missing.reason, start_ms, ..Row::default() });
         }
     }
 }
 
-/// Returns the milliseconds since a part began. An older member tells only the time of its clock.
+/// Returns the milliseconds since a part began.
 fn age(summary: &Summary) -> f64 {
-    let start = humantime::parse_rfc3339(&summary.time).ok().filter(|_| summary.age_ms == 0.0);
-    let age = start.and_then(|start| start.elapsed().ok());
-    age.map_or(summary.age_ms, |age| age.as_secs_f64() * 1000.0)
+    // A member of an older version sends no age, only the start by its own clock.
+    if summary.age_ms == 0.0
+        && let Ok(start) = humantime::parse_rfc3339(&summary.time)
+        && let Ok(age) = start.elapsed()
+    {
+        return age.as_secs_f64() * 1000.0;
+    }
+    summary.age_ms
 }
 
+/// Returns the statements that a part ran at least [`REPEATED`] times.
 fn repeated(part: &Part) -> Vec<Repeated> {
     let mut runs = BTreeMap::<&str, (u64, f64)>::new();
     for span in part.spans.iter().filter(|span| span.kind == "statement") {
@@ -210,14 +238,19 @@ fn repeated(part: &Part) -> Vec<Repeated> {
         *count += u64::from(span.count);
         *total += span.duration_ms;
     }
-    let often = runs.into_iter().filter(|(_, (count, _))| *count >= REPEATED);
-    let repeated = often.map(|(statement, (count, total))| Repeated {
-        service: part.summary.service.clone(),
-        statement: statement.to_owned(),
-        count,
-        duration_ms: rounded(total),
-    });
-    repeated.collect()
+
+    let mut repeated = Vec::new();
+    for (statement, (count, total)) in runs {
+        if count >= REPEATED {
+            repeated.push(Repeated {
+                service: part.summary.service.clone(),
+                statement: statement.to_owned(),
+                count,
+                duration_ms: rounded(total),
+            });
+        }
+    }
+    repeated
 }
 
 fn rounded(millis: f64) -> f64 {

@@ -17,6 +17,7 @@ use super::ticket::Flow;
 const PRECEDENCE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 tokio::task_local! {
+    /// The guards of the barriers that an abandoned request has raised.
     static KEPT: RefCell<Vec<Box<dyn Send>>>;
 }
 
@@ -47,11 +48,14 @@ impl Barriers {
     /// Whether a waiter is held back. One that holds a connection isn't, because it might deadlock.
     #[inline]
     pub(super) fn block(&self, flow: Flow, id: u64) -> bool {
-        let at = |after| Barrier { tenant: flow.tenant, after, owner: 0 };
-        !self.0.is_empty()
-            && flow.writes()
-            && !(flow.is_nested || flow.is_abandoned)
-            && self.0.range(at(0)..at(id)).next().is_some()
+        if self.0.is_empty() || !flow.writes() || flow.is_nested || flow.is_abandoned {
+            return false;
+        }
+        // Barriers are sorted by tenant and then by `after`, so this range has those of the flow's
+        // tenant with `after < id`.
+        let start = Barrier { tenant: flow.tenant, after: 0, owner: 0 };
+        let end = Barrier { after: id, ..start };
+        self.0.range(start..end).next().is_some()
     }
 }
 
@@ -63,17 +67,16 @@ pub(super) fn keep(guard: impl Send + 'static) {
 /// Runs the rest of a request whose ticket says that it is abandoned.
 pub async fn finish_abandoned<F: Future>(work: F) -> F::Output {
     let mut work = pin!(work);
-    let mut grace = None;
+    let mut grace_timer = None;
     let rest = poll_fn(|context| {
         let poll = work.as_mut().poll(context);
-        if KEPT.with(|kept| !kept.borrow().is_empty())
-            && grace
-                .get_or_insert_with(|| Box::pin(sleep(PRECEDENCE_GRACE_PERIOD)))
-                .as_mut()
-                .poll(context)
-                .is_ready()
-        {
-            drop(KEPT.with(RefCell::take));
+        let has_barriers = KEPT.with(|kept| !kept.borrow().is_empty());
+        if has_barriers {
+            let timer = grace_timer.get_or_insert_with(|| Box::pin(sleep(PRECEDENCE_GRACE_PERIOD)));
+            if timer.as_mut().poll(context).is_ready() {
+                // Dropping the guards lifts the barriers.
+                drop(KEPT.with(RefCell::take));
+            }
         }
         poll
     });

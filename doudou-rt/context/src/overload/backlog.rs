@@ -30,6 +30,10 @@ impl Backlog {
     /// Returns the report from the poll of a request that has just ended on this thread.
     #[inline]
     pub fn take(ticket: &mut Ticket) -> Option<(Resource, Self)> {
-        std::mem::take(&mut ticket.has_backlog).then(|| REPORT.take())?
+        if !ticket.has_backlog {
+            return None;
+        }
+        ticket.has_backlog = false;
+        REPORT.take()
     }
 }

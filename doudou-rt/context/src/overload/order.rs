@@ -27,7 +27,7 @@ pub(super) const OBSERVATION_INTERVAL: Duration = Duration::from_millis(500);
 /// The time that the server may take to notice a disconnect.
 const DISCONNECT_DETECTION_TIME: Duration = Duration::from_millis(250);
 /// The number of waiters beyond the number of permits that chance can explain.
-const CHANCE: usize = 8;
+const RANDOM_VARIATION: usize = 8;
 /// The most statements per request that an estimate assumes. One import says little about others.
 const MAX_STATEMENTS: f64 = 8.0;
 /// The number of lanes from which further tenants share the lane of their method.
@@ -35,7 +35,7 @@ const MAX_LANES: usize = 128;
 /// Once the queue has stopped growing, the overtaken waiters get one in this many permits.
 const LATE_SHARE: u64 = 4;
 /// The number of times that the time limit of an overtaken waiter starts again.
-const EXTENSIONS: u8 = 3;
+const MAX_EXTENSIONS: u8 = 3;
 
 // The lists of a lane: work that has begun, new requests, and those that were overtaken.
 const STARTED: usize = 0;
@@ -80,11 +80,14 @@ struct Waiter<T> {
 
 struct Lane<T> {
     flow: Flow,
-    /// Each is sorted by id.
+    /// The waiters, at [`STARTED`], [`FRESH`] and [`LATE`]. Each list is sorted by id.
     lists: [VecDeque<Waiter<T>>; 3],
+    /// The number of waiters that were served.
     grants: u64,
-    /// The numbers of counted claims, and of those that were the first of their request.
-    claims: (u32, u32),
+    /// The number of claims that counted toward the backlog.
+    counted_claims: u32,
+    /// The number of counted claims that were the first of their request.
+    first_claims: u32,
     /// The time for which it has held permits, on the scale of [`Order::clock`].
     used: Duration,
     /// The time for which its method has lately held permits, beyond that of the other methods.
@@ -98,10 +101,38 @@ struct Lane<T> {
     cut_at: Option<Instant>,
 }
 
+/// A permit that is in use.
 struct Hold {
     id: u64,
     flow: Flow,
     since: Instant,
+}
+
+/// The place of a waiter in an [`Order`].
+#[derive(Clone, Copy)]
+struct Location {
+    /// The index in [`Order::lanes`].
+    lane: usize,
+    /// [`STARTED`], [`FRESH`] or [`LATE`].
+    list: usize,
+    /// The index in that list.
+    position: usize,
+}
+
+/// The priority of a lane's next waiter. The lowest rank is served first. The fields are compared
+/// in this order, and `false` is lower than `true`.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Whether the waiter was overtaken, and the queue still grows.
+    is_deferred: bool,
+    /// The permits that the lane's method holds, plus those that its tenant holds.
+    permits: usize,
+    /// See [`Lane::lead`].
+    lead: Duration,
+    /// Whether the lane is for requests that aren't abandoned.
+    has_caller: bool,
+    /// See [`Lane::used`].
+    used: Duration,
 }
 
 pub(super) struct Order<T> {
@@ -115,10 +146,12 @@ pub(super) struct Order<T> {
     last_id: u64,
     /// The time for which a lane with an equal share would have held permits.
     clock: Duration,
-    /// The distance of the queue from its greatest length, if only permits shortened it.
+    /// The number of waiters that may join before the queue counts as growing again. Only served
+    /// waiters add to it, not those that are shed or leave.
     slack: u64,
-    /// That greatest length.
+    /// The greatest length of the queue, counted in the same way.
     peak: usize,
+    /// The time at which the first waiter joined. It is cleared with the lanes.
     began_at: Option<Instant>,
     grew_at: Option<Instant>,
     /// The last time that a slow holder returned its permit.
@@ -129,6 +162,7 @@ pub(super) struct Order<T> {
     pub(super) is_telling: bool,
 }
 
+/// Whether `event` happened less than `time` ago.
 fn is_within(event: Option<Instant>, time: Duration, now: Instant) -> bool {
     event.is_some_and(|event| now - event < time)
 }
@@ -139,12 +173,12 @@ impl<T> Lane<T> {
     }
 
     /// Returns the list whose first waiter is next.
-    fn next(&self, is_growing: bool, barriers: &Barriers, now: Instant) -> Option<usize> {
+    fn next_list(&self, is_growing: bool, barriers: &Barriers, now: Instant) -> Option<usize> {
         let is_bulk = self.lists[STARTED].front().is_some_and(|waiter| waiter.claim.is_bulk);
+        let bulk_yields_turn = is_bulk && self.grants % 2 == 1;
         let order = if !is_growing && self.grants.is_multiple_of(LATE_SHARE) {
             [LATE, STARTED, FRESH]
-        } else if now - self.admitted_at >= OBSERVATION_INTERVAL || is_bulk && self.grants % 2 == 1
-        {
+        } else if now - self.admitted_at >= OBSERVATION_INTERVAL || bulk_yields_turn {
             // Requests with very many statements must not keep all others out.
             [FRESH, STARTED, LATE]
         } else {
@@ -158,18 +192,24 @@ impl<T> Lane<T> {
     fn cut(&mut self, is_growing: bool, now: Instant) -> Option<Waiter<T>> {
         let Waiter { claim, since, .. } = self.lists[FRESH].front()?;
         let budget = claim.deadline.map_or(Duration::MAX, |deadline| deadline - *since);
-        let limit = if is_within(self.cut_at, OVERLOAD_THRESHOLD, now) {
+        let is_overloaded = is_within(self.cut_at, OVERLOAD_THRESHOLD, now);
+        let limit = if is_overloaded {
             TARGET_WAIT.min(budget / 4)
         } else {
             OVERLOAD_THRESHOLD.max(self.hold * 2).min(budget / 2)
         };
+
         let waited = now - *since;
         if is_growing && waited > limit {
             self.cut_at = Some(now);
-        } else if !(claim.may_shed || is_growing) || waited + self.hold * 5 / 4 <= budget {
-            return None;
+            return self.lists[FRESH].pop_front();
         }
-        self.lists[FRESH].pop_front()
+
+        let would_miss_deadline = waited + self.hold * 5 / 4 > budget;
+        if would_miss_deadline && (claim.may_shed || is_growing) {
+            return self.lists[FRESH].pop_front();
+        }
+        None
     }
 }
 
@@ -203,7 +243,7 @@ impl<T> Order<T> {
     }
 
     fn is_growing(&self, now: Instant) -> bool {
-        self.peak > self.size + CHANCE
+        self.peak > self.size + RANDOM_VARIATION
             && is_within(self.grew_at, OBSERVATION_INTERVAL, now)
             && !is_within(self.began_at, OVERLOAD_THRESHOLD, now)
     }
@@ -220,36 +260,48 @@ impl<T> Order<T> {
 
     /// A permit can't be taken back, so the last is for a flow that has none, or has proved quick.
     fn may_take_last(&self, flow: Flow, waiting_since: Instant, now: Instant) -> bool {
-        let of_method = |other: Flow| other.method == flow.method;
-        let of_tenant = |other: Flow| other.tenant == flow.tenant && flow.tenant != 0;
-        // A method or a tenant is to blame only if it has half of the permits, in several flows.
-        let is_hog = |belongs: &dyn Fn(Flow) -> bool| {
-            let mut flows = self.holds.iter().map(|hold| hold.flow).filter(|other| belongs(*other));
-            flows.clone().count() >= self.size / 2
-                && flows.next().is_some_and(|first| flows.any(|other| other != first))
-        };
-        let hogs = (is_hog(&of_method), is_hog(&of_tenant));
-        let is_related = |hold: &&Hold| {
-            Flow { is_abandoned: flow.is_abandoned, ..hold.flow } == flow
-                || hogs.0 && of_method(hold.flow)
-                || hogs.1 && of_tenant(hold.flow)
-        };
-        let is_proven = now - waiting_since >= OBSERVATION_INTERVAL
+        if flow.method == Flow::OTHER.method || flow.is_nested {
+            return true;
+        }
+
+        let has_same_method = |other: Flow| other.method == flow.method;
+        let has_same_tenant = |other: Flow| other.tenant == flow.tenant && flow.tenant != 0;
+        let is_method_hog = self.is_hog(&has_same_method);
+        let is_tenant_hog = self.is_hog(&has_same_tenant);
+        let mut related_holds = self.holds.iter().filter(|hold| {
+            let is_same_flow = Flow { is_abandoned: flow.is_abandoned, ..hold.flow } == flow;
+            is_same_flow
+                || (is_method_hog && has_same_method(hold.flow))
+                || (is_tenant_hog && has_same_tenant(hold.flow))
+        });
+
+        let is_proven_quick = now - waiting_since >= OBSERVATION_INTERVAL
             && !is_within(self.slow_at, OVERLOAD_THRESHOLD, now);
-        let mut related = self.holds.iter().filter(is_related);
-        flow.method == Flow::OTHER.method
-            || flow.is_nested
-            || related.all(|hold| is_proven && now - hold.since < OBSERVATION_INTERVAL)
+        // Without related holds, this is true even for a flow that hasn't proved quick.
+        related_holds.all(|hold| is_proven_quick && now - hold.since < OBSERVATION_INTERVAL)
+    }
+
+    /// Whether a method or a tenant holds at least half of the permits, in several flows. `belongs`
+    /// selects its flows.
+    fn is_hog(&self, belongs: &dyn Fn(Flow) -> bool) -> bool {
+        let mut flows = self.holds.iter().map(|hold| hold.flow).filter(|flow| belongs(*flow));
+        if flows.clone().count() < self.size / 2 {
+            return false;
+        }
+        let Some(first) = flows.next() else { return false };
+        flows.any(|other| other != first)
     }
 
     /// Returns the id of a permit, if the flow need not wait.
     #[inline]
     pub(super) fn try_take(&mut self, flow: Flow, now: Instant) -> Option<u64> {
-        (self.may_take(flow, now, now) && !self.barriers.block(flow, u64::MAX)).then(|| {
-            self.last_id += 1;
-            self.holds.push(Hold { id: self.last_id, flow, since: now });
-            self.last_id
-        })
+        // With the id `u64::MAX`, the flow stands behind all barriers.
+        if !self.may_take(flow, now, now) || self.barriers.block(flow, u64::MAX) {
+            return None;
+        }
+        self.last_id += 1;
+        self.holds.push(Hold { id: self.last_id, flow, since: now });
+        Some(self.last_id)
     }
 
     /// Returns the position of a flow's lane, which it creates if necessary.
@@ -269,7 +321,8 @@ impl<T> Order<T> {
             flow,
             lists: Default::default(),
             grants: 0,
-            claims: (0, 0),
+            counted_claims: 0,
+            first_claims: 0,
             used: self.clock,
             lead,
             hold: Duration::ZERO,
@@ -282,14 +335,8 @@ impl<T> Order<T> {
 
     /// Adds a waiter. Returns its id, and whether its lane is overloaded.
     pub(super) fn join(&mut self, claim: Claim, reply: T, now: Instant) -> (u64, bool) {
-        self.began_at.get_or_insert(now);
-        match self.slack.checked_sub(1) {
-            Some(slack) => self.slack = slack,
-            None => {
-                self.peak += 1;
-                self.grew_at = Some(now);
-            }
-        }
+        self.count_arrival(now);
+
         self.last_id += 1;
         let id = self.last_id;
         let at = self.lane(claim.flow, now);
@@ -300,37 +347,55 @@ impl<T> Order<T> {
         let due = lane.grants + lane.len() as u64;
         let waiter =
             Waiter { id, claim, since: now, due, extensions: 0, is_promoted: false, reply };
-        lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
-        let is_cut = is_within(lane.cut_at, OVERLOAD_THRESHOLD, now);
-        if claim.is_counted && lane.claims.0 < u32::MAX {
-            lane.claims = (lane.claims.0 + 1, lane.claims.1 + u32::from(claim.is_first));
+        let list = if claim.is_started { STARTED } else { FRESH };
+        lane.lists[list].push_back(waiter);
+        if claim.is_counted && lane.counted_claims < u32::MAX {
+            lane.counted_claims += 1;
+            lane.first_claims += u32::from(claim.is_first);
         }
+
+        let is_overloaded = is_within(lane.cut_at, OVERLOAD_THRESHOLD, now);
         self.dispatch(now);
-        (id, is_cut)
+        (id, is_overloaded)
+    }
+
+    /// Updates the measures of the queue's growth for a new waiter.
+    fn count_arrival(&mut self, now: Instant) {
+        self.began_at.get_or_insert(now);
+        if self.slack > 0 {
+            self.slack -= 1;
+        } else {
+            self.peak += 1;
+            self.grew_at = Some(now);
+        }
     }
 
     /// Estimates the started work of a flow's method.
     pub(super) fn backlog(&self, Flow { method, .. }: Flow, now: Instant) -> Backlog {
         let holds = self.holds.iter().filter(|hold| hold.flow.method == method);
         let held = holds.clone().count().max(1) as u32;
-        let age = holds.map(|hold| now - hold.since).sum::<Duration>() / held;
+        let average_age = holds.map(|hold| now - hold.since).sum::<Duration>() / held;
+
         let mut work = Duration::ZERO;
         let mut requests = 0;
         for lane in self.lanes.iter().filter(|lane| lane.flow.method == method) {
             let counted = lane.lists[STARTED].iter().filter(|waiter| waiter.claim.is_counted);
             let count = counted.count() as u32;
-            let hold = if lane.hold.is_zero() { age } else { lane.hold };
-            let statements = f64::from(lane.claims.0) / f64::from(lane.claims.1.max(1));
-            work += (hold * count).mul_f64(statements.min(MAX_STATEMENTS));
+            // A new lane has no average yet, so the permits in use stand in for it.
+            let hold = if lane.hold.is_zero() { average_age } else { lane.hold };
+            let statements_per_request =
+                f64::from(lane.counted_claims) / f64::from(lane.first_claims.max(1));
+            work += (hold * count).mul_f64(statements_per_request.min(MAX_STATEMENTS));
             requests += count;
         }
+
         let wait = work / held;
         let limit = if is_within(self.began_at, OVERLOAD_THRESHOLD, now) {
             MAX_SHEDDABLE_WAIT
         } else {
             OVERLOAD_THRESHOLD
         };
-        let is_long = wait > limit && requests as usize > self.size + CHANCE;
+        let is_long = wait > limit && requests as usize > self.size + RANDOM_VARIATION;
         Backlog { wait, step: wait / requests.max(1), is_long }
     }
 
@@ -351,14 +416,15 @@ impl<T> Order<T> {
         }
     }
 
+    /// Accounts for the `time` for which a flow has held a permit.
     fn charge(&mut self, flow: Flow, time: Duration, now: Instant) {
-        self.clock += time / self.lanes.iter().filter(|lane| lane.len() > 0).count().max(1) as u32;
+        let waiting_lanes = self.lanes.iter().filter(|lane| lane.len() > 0).count();
+        self.clock += time / waiting_lanes.max(1) as u32;
         if time >= OBSERVATION_INTERVAL {
             self.slow_at = Some(now);
         }
         for lane in &mut self.lanes {
-            let is_own = lane.flow.method == flow.method;
-            lane.lead = if is_own {
+            lane.lead = if lane.flow.method == flow.method {
                 OVERLOAD_THRESHOLD.min(lane.lead + time)
             } else {
                 lane.lead.saturating_sub(time)
@@ -367,7 +433,8 @@ impl<T> Order<T> {
         if let Some(lane) = self.lanes.iter_mut().find(|lane| lane.flow == flow) {
             lane.used = (lane.used + time).min(self.clock + OVERLOAD_THRESHOLD);
             // One long transaction says little about the next ones.
-            lane.hold = (lane.hold * 3 + time.min(lane.hold * 4 + TARGET_WAIT)) / 4;
+            let capped_time = time.min(lane.hold * 4 + TARGET_WAIT);
+            lane.hold = (lane.hold * 3 + capped_time) / 4;
         }
     }
 
@@ -378,12 +445,25 @@ impl<T> Order<T> {
         let next = self.choose(|_, waiter| fits(&waiter.reply), now)?;
         let Hold { flow, since, .. } = self.holds[at];
         self.charge(flow, now - since, now);
-        self.holds[at] = Hold { id, flow: self.lanes[next.0].flow, since: now };
+        self.holds[at] = Hold { id, flow: self.lanes[next.lane].flow, since: now };
         Some(self.serve(next, now)?.reply)
     }
 
     /// Cuts the overloaded lanes, and hands out the free permits.
     fn dispatch(&mut self, now: Instant) {
+        self.cut_lanes(now);
+        while self.holds.len() < self.size
+            && let Some(next) =
+                self.choose(|lane, _| self.may_take(lane.flow, lane.created_at, now), now)
+            && let Some(waiter) = self.serve(next, now)
+        {
+            self.grant(self.lanes[next.lane].flow, waiter, now);
+        }
+    }
+
+    /// Sheds the new requests that have waited too long, or else moves them to the late ones.
+    /// Times out the late ones whose deadline has passed.
+    fn cut_lanes(&mut self, now: Instant) {
         let is_growing = self.is_growing(now);
         for lane in &mut self.lanes {
             while let Some(waiter) = lane.cut(is_growing, now) {
@@ -399,13 +479,6 @@ impl<T> Order<T> {
                 self.decided.push((waiter.reply, Decision::TimedOut));
             }
         }
-        while self.holds.len() < self.size
-            && let Some(next) =
-                self.choose(|lane, _| self.may_take(lane.flow, lane.created_at, now), now)
-            && let Some(waiter) = self.serve(next, now)
-        {
-            self.grant(self.lanes[next.0].flow, waiter, now);
-        }
     }
 
     fn grant(&mut self, flow: Flow, Waiter { id, reply, .. }: Waiter<T>, now: Instant) {
@@ -413,94 +486,122 @@ impl<T> Order<T> {
         self.decided.push((reply, Decision::Granted(id)));
     }
 
-    /// Returns the lane and the list of the next waiter.
+    /// Returns the location of the waiter that is served next.
     fn choose(
         &self,
         is_eligible: impl Fn(&Lane<T>, &Waiter<T>) -> bool,
         now: Instant,
-    ) -> Option<(usize, usize)> {
+    ) -> Option<Location> {
         let is_growing = self.is_growing(now);
-        let heads = self.lanes.iter().enumerate().filter_map(|(at, lane)| {
-            let list = lane.next(is_growing, &self.barriers, now)?;
-            is_eligible(lane, &lane.lists[list][0]).then_some((at, list))
+        let heads = self.lanes.iter().enumerate().filter_map(|(index, lane)| {
+            let list = lane.next_list(is_growing, &self.barriers, now)?;
+            if !is_eligible(lane, &lane.lists[list][0]) {
+                return None;
+            }
+            Some(Location { lane: index, list, position: 0 })
         });
-        let rank = |&(at, list): &(usize, usize)| {
-            let Lane { flow, lead, used, .. } = &self.lanes[at];
-            let shares = self.holds.iter().map(|hold| {
-                usize::from(hold.flow.method == flow.method)
-                    + usize::from(flow.tenant != 0 && hold.flow.tenant == flow.tenant)
-            });
-            (is_growing && list == LATE, shares.sum::<usize>(), *lead, !flow.is_abandoned, *used)
-        };
-        heads.min_by_key(rank)
+        heads.min_by_key(|head| self.rank(*head, is_growing))
     }
 
-    fn serve(&mut self, (at, list): (usize, usize), now: Instant) -> Option<Waiter<T>> {
-        self.count_served(at, list, now);
-        self.lanes[at].lists[list].pop_front()
+    fn rank(&self, head: Location, is_growing: bool) -> Rank {
+        let Lane { flow, lead, used, .. } = self.lanes[head.lane];
+        let mut permits = 0;
+        for hold in &self.holds {
+            permits += usize::from(hold.flow.method == flow.method);
+            permits += usize::from(flow.tenant != 0 && hold.flow.tenant == flow.tenant);
+        }
+        Rank {
+            is_deferred: is_growing && head.list == LATE,
+            permits,
+            lead,
+            has_caller: !flow.is_abandoned,
+            used,
+        }
     }
 
-    /// Removes a waiter whose work was done under the permit of another.
-    pub(super) fn serve_aside(&mut self, id: u64, now: Instant) -> Option<T> {
-        let (at, list, position) = self.find(id)?;
-        self.count_served(at, list, now);
-        let waiter = self.lanes[at].lists[list].remove(position)?;
-        self.unblock(now);
-        Some(waiter.reply)
-    }
-
-    fn count_served(&mut self, at: usize, list: usize, now: Instant) {
-        let lane = &mut self.lanes[at];
+    /// Removes a waiter, and counts it as served.
+    fn serve(&mut self, location: Location, now: Instant) -> Option<Waiter<T>> {
+        let Location { list, position, .. } = location;
+        let lane = &mut self.lanes[location.lane];
         lane.grants += 1;
         if list == FRESH {
             lane.admitted_at = now;
         }
         // The backlog of one surge must not hide the growth of the next.
         self.slack = if list == LATE && lane.lists[FRESH].is_empty() { 0 } else { self.slack + 1 };
+        lane.lists[list].remove(position)
     }
 
-    /// Returns the lane, the list and the position of a waiter.
-    fn find(&self, id: u64) -> Option<(usize, usize, usize)> {
-        self.lanes.iter().enumerate().find_map(|(at, lane)| {
-            lane.lists.iter().enumerate().find_map(|(list, waiters)| {
-                Some((at, list, waiters.binary_search_by_key(&id, |waiter| waiter.id).ok()?))
-            })
-        })
+    /// Removes a waiter whose work was done under the permit of another.
+    pub(super) fn serve_aside(&mut self, id: u64, now: Instant) -> Option<T> {
+        let location = self.find(id)?;
+        let waiter = self.serve(location, now)?;
+        self.unblock(now);
+        Some(waiter.reply)
+    }
+
+    /// Returns the location of the waiter with this id, if it still waits.
+    fn find(&self, id: u64) -> Option<Location> {
+        for (index, lane) in self.lanes.iter().enumerate() {
+            for (list, waiters) in lane.lists.iter().enumerate() {
+                if let Ok(position) = waiters.binary_search_by_key(&id, |waiter| waiter.id) {
+                    return Some(Location { lane: index, list, position });
+                }
+            }
+        }
+        None
     }
 
     /// Moves a new request to the started ones, so that its own later writes don't overtake it.
-    pub(super) fn promote(&mut self, low_bits: u32) -> Option<()> {
-        let age = (self.last_id as u32).wrapping_sub(low_bits);
-        let (at, list, position) = self.find(self.last_id.checked_sub(age.into())?)?;
-        let lists = &mut self.lanes[at].lists;
-        let mut waiter = lists[list].remove(position)?;
-        waiter.is_promoted |= std::mem::take(&mut waiter.claim.may_shed);
+    /// `low_bits` are the low 32 bits of the waiter's id, which is all that a ticket keeps.
+    pub(super) fn promote(&mut self, low_bits: u32) {
+        // Find the latest id that has these low bits.
+        let distance = (self.last_id as u32).wrapping_sub(low_bits);
+        let Some(id) = self.last_id.checked_sub(distance.into()) else { return };
+        let Some(Location { lane, list, position }) = self.find(id) else { return };
+
+        let lists = &mut self.lanes[lane].lists;
+        let Some(mut waiter) = lists[list].remove(position) else { return };
+        if waiter.claim.may_shed {
+            waiter.claim.may_shed = false;
+            waiter.is_promoted = true;
+        }
         let position = lists[STARTED].partition_point(|other| other.id < waiter.id);
         lists[STARTED].insert(position, waiter);
-        Some(())
     }
 
     /// Raises a barrier for a write whose caller has left. If it `may_shed`, it is shed when it
     /// expires, even if it has started.
     pub(super) fn abandon(&mut self, id: u64, may_shed: bool, now: Instant) -> Option<Barrier> {
-        let (at, list, position) = self.find(id)?;
-        let claim = &mut self.lanes[at].lists[list][position].claim;
+        let Location { lane, list, position } = self.find(id)?;
+        let claim = &mut self.lanes[lane].lists[list][position].claim;
         claim.may_shed |= may_shed;
         claim.flow.is_abandoned = true;
         let tenant = claim.flow.tenant;
+
         // The writes that arrived while its caller was waiting are concurrent, so any order is right.
-        let concurrent = self.lanes.iter().flat_map(|lane| &lane.lists).filter_map(|list| {
-            let count =
-                list.partition_point(|waiter| now - waiter.since > DISCONNECT_DETECTION_TIME);
-            Some(list.get(count.checked_sub(1)?)?.id)
-        });
-        let barrier = Barrier { tenant, after: concurrent.fold(id, u64::max), owner: id };
+        let after = id.max(self.last_id_before_disconnect(now));
+        let barrier = Barrier { tenant, after, owner: id };
         self.barriers.0.insert(barrier);
         if !may_shed {
             self.promote(id as u32);
         }
         self.dispatch(now);
         Some(barrier)
+    }
+
+    /// Returns the id of the newest waiter that joined before a disconnect which is noticed `now`,
+    /// or 0 if there is none.
+    fn last_id_before_disconnect(&self, now: Instant) -> u64 {
+        let mut last_id = 0;
+        for waiters in self.lanes.iter().flat_map(|lane| &lane.lists) {
+            let earlier =
+                waiters.partition_point(|waiter| now - waiter.since > DISCONNECT_DETECTION_TIME);
+            if earlier > 0 {
+                last_id = last_id.max(waiters[earlier - 1].id);
+            }
+        }
+        last_id
     }
 
     pub(super) fn lift(&mut self, barrier: Barrier, now: Instant) {
@@ -517,10 +618,10 @@ impl<T> Order<T> {
 
     /// Removes a waiter whose future is dropped.
     pub(super) fn leave(&mut self, id: u64, now: Instant) -> Option<T> {
-        let (at, list, position) = self.find(id)?;
-        let waiter = self.lanes[at].lists[list].remove(position)?;
+        let Location { lane, list, position } = self.find(id)?;
+        let waiter = self.lanes[lane].lists[list].remove(position)?;
         if now - waiter.since > TARGET_WAIT && self.is_growing(now) {
-            self.lanes[at].cut_at = Some(now);
+            self.lanes[lane].cut_at = Some(now);
         }
         self.unblock(now);
         Some(waiter.reply)
@@ -529,17 +630,21 @@ impl<T> Order<T> {
     /// Decides about a waiter whose time is up. Returns whether its time starts again, which keeps
     /// the order from failing a request that would have been served in the order of arrival.
     pub(super) fn expire(&mut self, id: u64, now: Instant) -> bool {
-        let Some((at, list, position)) = self.find(id) else { return false };
-        let lane = &mut self.lanes[at];
+        let Some(Location { lane, list, position }) = self.find(id) else { return false };
+        let lane = &mut self.lanes[lane];
         let waiter = &mut lane.lists[list][position];
-        if std::mem::take(&mut waiter.is_promoted) {
+        if waiter.is_promoted {
+            // Only the short time limit from before its promotion has passed.
+            waiter.is_promoted = false;
             return true;
         }
-        if !waiter.claim.may_shed && lane.grants > waiter.due && waiter.extensions < EXTENSIONS {
+        let was_overtaken = lane.grants > waiter.due;
+        if !waiter.claim.may_shed && was_overtaken && waiter.extensions < MAX_EXTENSIONS {
             waiter.due = lane.grants;
             waiter.extensions += 1;
             return true;
         }
+
         let Some(waiter) = lane.lists[list].remove(position) else { return false };
         if waiter.claim.may_shed {
             if now - waiter.since >= MAX_SHEDDABLE_WAIT {
@@ -548,6 +653,7 @@ impl<T> Order<T> {
             }
             self.decided.push((waiter.reply, Decision::Shed));
         } else if self.holds.len() < self.size && !self.barriers.block(waiter.claim.flow, id) {
+            // Instead of timing out, it gets a free permit, even the reserved one.
             self.grant(waiter.claim.flow, waiter, now);
         } else {
             self.decided.push((waiter.reply, Decision::TimedOut));

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::Poll;
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use std::{fmt, mem};
 
@@ -18,10 +18,10 @@ use super::ticket::{Flow, Resource, Ticket, Verdict, harmless};
 use crate::current::Current;
 
 /// The size from which a pool keeps its last connection from slow flows.
-const RESERVING: usize = 4;
+const MIN_SIZE_FOR_RESERVE: usize = 4;
 
 /// The number of a request's waiters that count toward a backlog. One import must not cause any.
-const COUNTED: u8 = 4;
+const MAX_COUNTED_WAITERS: u8 = 4;
 
 /// Work with a side effect that starts without its caller, whose future may be left unpolled.
 pub trait Parcel: Any + Send {
@@ -44,11 +44,19 @@ enum Message {
     TimedOut,
 }
 
+/// The reason why a waiter wakes up before its time limit.
+enum Wakeup {
+    /// The wait has ended. There is no message if a parcel has started.
+    Decided(Option<Message>),
+    /// The caller of a write has disconnected.
+    Abandoned,
+}
+
 /// The permits to use a resource, and the work that waits for one.
 pub struct Queue {
     resource: Resource,
     order: Mutex<Order<Reply>>,
-    /// Has a further owner for each permit whose login is stalled.
+    /// A counter of the permits whose login is stalled: each holds a clone.
     stalled: Arc<()>,
     /// The same, while the database seems to be down.
     down: Arc<()>,
@@ -64,18 +72,23 @@ pub struct Permit {
 /// Removes a waiter whose future is dropped.
 struct Waiting<'a> {
     queue: &'a Arc<Queue>,
-    id: Option<u64>,
+    id: u64,
+    /// Whether the order has ended the wait, and so has removed the waiter already.
+    is_decided: bool,
     /// See [`Queue::acquire_or_share`].
     is_served: Option<&'a AtomicBool>,
 }
 
 /// Lifts a barrier when it is dropped.
-struct Precedence(Arc<Queue>, Barrier);
+struct Precedence {
+    queue: Arc<Queue>,
+    barrier: Barrier,
+}
 
 impl Queue {
     /// Creates a queue with `size` permits.
     pub fn new(resource: Resource, size: usize) -> Arc<Self> {
-        let has_reserve = resource == Resource::Pool && size >= RESERVING;
+        let has_reserve = resource == Resource::Pool && size >= MIN_SIZE_FOR_RESERVE;
         Arc::new(Self {
             resource,
             stalled: Arc::default(),
@@ -132,7 +145,10 @@ impl Queue {
         result
     }
 
-    /// A permit that finds no taker returns at once. The loop keeps that from recursing.
+    /// Tells the waiters all pending decisions, without holding the lock.
+    ///
+    /// A permit whose waiter is gone is released at once, which causes the next decision. This loop
+    /// picks that up, and `is_telling` keeps the release from recursing into it.
     fn tell_all<'a>(self: &'a Arc<Self>, mut order: MutexGuard<'a, Order<Reply>>) {
         order.is_telling = true;
         while !order.decided.is_empty() {
@@ -220,7 +236,9 @@ impl Queue {
         true
     }
 
-    /// Stands in the queue until the wait ends in another way than by shedding.
+    /// Waits in the queue for a permit or a timeout. Returns `None` if the parcel has started.
+    ///
+    /// If the order sheds the waiter but the server doesn't drop this future, it queues again.
     async fn stand(
         self: &Arc<Self>,
         flow: Flow,
@@ -231,98 +249,164 @@ impl Queue {
         let stage = flow.stage(self.resource);
         // A task may wait on behalf of a request.
         let is_request = flow.is_request() && Ticket::get().is_request();
-        let has_started = || {
-            let ticket = Ticket::get();
-            !is_request || ticket.has_effect() || ticket.admitted & stage != 0
-        };
-        let report = |verdict| Ticket::update(|own| own.overload = Some((self.cause(), verdict)));
+        let has_started = || !is_request || Ticket::get().has_started(stage);
         loop {
             let now = Instant::now();
-            let is_started = has_started();
-            let ticket = Ticket::get();
-            let is_first = ticket.admitted & stage == 0 && ticket.waiters == 0;
-            let is_bulk = ticket.waiters >= COUNTED;
-            let is_counted = ticket.sheds && !is_bulk;
-            let may_shed = ticket.sheds && !is_started;
-            let deadline = Current::own_deadline();
-            let left = deadline
-                .map_or(MAX_SHEDDABLE_WAIT, |deadline| MAX_SHEDDABLE_WAIT.min(deadline - now));
-            let mut patience = if may_shed { limit.min(left) } else { limit };
+            let claim = new_claim(flow, stage, has_started());
+            let sheds = Ticket::get().sheds;
             let has_parcel = parcel.is_some();
             let (sender, mut receiver) = oneshot::channel();
-            let claim =
-                Claim { flow, is_started, may_shed, is_counted, is_bulk, is_first, deadline };
-            let ((id, is_cut), backlog) = self.change(|order| {
-                if self.resource == Resource::Writer && ticket.parcel != 0 {
-                    order.promote(ticket.parcel);
-                }
-                let joined = order.join(claim, Reply { sender, parcel }, now);
-                (joined, (is_started && is_counted).then(|| order.backlog(flow, now)))
-            });
-            let mut waiting = Waiting { queue: self, id: Some(id), is_served };
-            Ticket::update(|ticket| {
-                ticket.waiters = ticket.waiters.saturating_add(1);
-                if has_parcel {
-                    ticket.add_effect();
-                    ticket.parcel = if is_started { 0 } else { id as u32 };
-                }
-            });
-            if let Some(backlog) = backlog {
-                backlog.report(self.cause());
-            }
-            if is_request && (is_cut || backlog.is_some_and(|backlog| backlog.is_long)) {
-                report(Verdict::Delayed);
-            }
+            let reply = Reply { sender, parcel };
+            let mut waiting = self.join(claim, reply, is_request, is_served, now);
+            let id = waiting.id;
+
+            let mut time_limit = first_time_limit(claim, limit, now);
             let mut is_abandoned = false;
             let mut precedence = None;
             let message = loop {
-                let listens = !is_abandoned && flow.writes();
-                let news = poll_fn(|context| match Pin::new(&mut receiver).poll(context) {
-                    Poll::Pending if listens && Ticket::get().is_abandoned => Poll::Ready(None),
-                    Poll::Pending if listens => {
-                        abandoned::WAITER.set(Some(context.waker().clone()));
-                        Poll::Pending
-                    }
-                    poll => poll.map(Some),
-                });
-                match timeout(patience, news).await {
-                    Ok(Some(message)) => break message,
-                    Ok(None) => {
+                let detects_disconnect = !is_abandoned && flow.writes();
+                let wakeup =
+                    poll_fn(|context| poll_wakeup(&mut receiver, detects_disconnect, context));
+                match timeout(time_limit, wakeup).await {
+                    Ok(Wakeup::Decided(message)) => break message,
+                    Ok(Wakeup::Abandoned) => {
                         is_abandoned = true;
-                        let may_shed =
-                            ticket.sheds && Ticket::get().effects == u16::from(has_parcel);
-                        let barrier =
-                            self.change(|order| order.abandon(id, may_shed, Instant::now()));
-                        precedence = barrier.map(|barrier| Precedence(Arc::clone(self), barrier));
-                        let left = patience.saturating_sub(now.elapsed());
-                        patience = if may_shed { left.min(TARGET_WAIT) } else { left };
+                        // The parcel was counted as an effect, but it hasn't started yet.
+                        let may_shed = sheds && Ticket::get().effects == u16::from(has_parcel);
+                        precedence = self.abandon(id, may_shed);
+                        let left = time_limit.saturating_sub(now.elapsed());
+                        time_limit = if may_shed { left.min(TARGET_WAIT) } else { left };
                     }
-                    Err(_) if self.change(|order| order.expire(id, Instant::now())) => {
-                        patience = limit;
+                    Err(_) => {
+                        let is_extended = self.change(|order| order.expire(id, Instant::now()));
+                        if !is_extended {
+                            // The order has made its decision, and sends it like any other.
+                            break (&mut receiver).await.ok();
+                        }
+                        time_limit = limit;
                     }
-                    Err(_) => break (&mut receiver).await,
                 }
             };
-            precedence.into_iter().for_each(abandoned::keep);
-            waiting.id = None;
+            if let Some(precedence) = precedence {
+                abandoned::keep(precedence);
+            }
+            waiting.is_decided = true;
             drop(waiting);
-            let Ok(Message::Shed(returned)) = message else {
+
+            let Some(Message::Shed(returned)) = message else {
                 Ticket::update(|ticket| ticket.admitted |= stage);
-                return message.ok();
+                return message;
             };
             parcel = returned;
             if parcel.is_some() {
                 Ticket::update(Ticket::remove_effect);
             }
             // The server drops this future, unless another branch of the handler has begun its work.
-            if !has_started() || is_abandoned && !Ticket::get().has_effect() {
-                report(Verdict::Refused);
+            if !has_started() || (is_abandoned && !Ticket::get().has_effect()) {
+                self.report(Verdict::Refused);
                 tokio::task::yield_now().await;
-                report(Verdict::Delayed);
+                self.report(Verdict::Delayed);
             }
+            // The request goes on, so it queues again as one that has started.
             Ticket::update(|ticket| ticket.admitted |= stage);
         }
     }
+
+    /// Adds a waiter to the order. Records the wait, and any overload, in the current ticket.
+    fn join<'a>(
+        self: &'a Arc<Self>,
+        claim: Claim,
+        reply: Reply,
+        is_request: bool,
+        is_served: Option<&'a AtomicBool>,
+        now: Instant,
+    ) -> Waiting<'a> {
+        let has_parcel = reply.parcel.is_some();
+        let earlier_parcel = Ticket::get().parcel;
+        let mut backlog = None;
+        let (id, is_overloaded) = self.change(|order| {
+            if self.resource == Resource::Writer && earlier_parcel != 0 {
+                order.promote(earlier_parcel);
+            }
+            let joined = order.join(claim, reply, now);
+            if claim.is_started && claim.is_counted {
+                backlog = Some(order.backlog(claim.flow, now));
+            }
+            joined
+        });
+        let waiting = Waiting { queue: self, id, is_decided: false, is_served };
+
+        Ticket::update(|ticket| {
+            ticket.waiters = ticket.waiters.saturating_add(1);
+            if has_parcel {
+                ticket.add_effect();
+                ticket.parcel = if claim.is_started { 0 } else { id as u32 };
+            }
+        });
+        if let Some(backlog) = backlog {
+            backlog.report(self.cause());
+        }
+        if is_request && (is_overloaded || backlog.is_some_and(|backlog| backlog.is_long)) {
+            self.report(Verdict::Delayed);
+        }
+        waiting
+    }
+
+    /// Raises a barrier for a write whose caller has left. Returns `None` if it no longer waits.
+    fn abandon(self: &Arc<Self>, id: u64, may_shed: bool) -> Option<Precedence> {
+        let barrier = self.change(|order| order.abandon(id, may_shed, Instant::now()))?;
+        Some(Precedence { queue: Arc::clone(self), barrier })
+    }
+
+    /// Records the effect of this queue's overload in the current ticket.
+    fn report(&self, verdict: Verdict) {
+        Ticket::update(|ticket| ticket.overload = Some((self.cause(), verdict)));
+    }
+}
+
+/// Returns the claim of the code on this thread. `stage` is from [`Flow::stage`].
+fn new_claim(flow: Flow, stage: u8, is_started: bool) -> Claim {
+    let ticket = Ticket::get();
+    let is_bulk = ticket.waiters >= MAX_COUNTED_WAITERS;
+    Claim {
+        flow,
+        is_started,
+        may_shed: ticket.sheds && !is_started,
+        is_counted: ticket.sheds && !is_bulk,
+        is_bulk,
+        is_first: ticket.admitted & stage == 0 && ticket.waiters == 0,
+        deadline: Current::own_deadline(),
+    }
+}
+
+/// Returns the time after which a new waiter expires. It is below `limit` only if it can be shed.
+fn first_time_limit(claim: Claim, limit: Duration, now: Instant) -> Duration {
+    if !claim.may_shed {
+        return limit;
+    }
+    let limit = limit.min(MAX_SHEDDABLE_WAIT);
+    match claim.deadline {
+        Some(deadline) => limit.min(deadline - now),
+        None => limit,
+    }
+}
+
+/// Polls for the order's decision, and optionally for a disconnect of the request's caller.
+fn poll_wakeup(
+    receiver: &mut oneshot::Receiver<Message>,
+    detects_disconnect: bool,
+    context: &mut Context<'_>,
+) -> Poll<Wakeup> {
+    if let Poll::Ready(message) = Pin::new(receiver).poll(context) {
+        return Poll::Ready(Wakeup::Decided(message.ok()));
+    }
+    if detects_disconnect {
+        if Ticket::get().is_abandoned {
+            return Poll::Ready(Wakeup::Abandoned);
+        }
+        abandoned::WAITER.set(Some(context.waker().clone()));
+    }
+    Poll::Pending
 }
 
 impl Permit {
@@ -349,18 +433,20 @@ impl Drop for Permit {
 
 impl Drop for Precedence {
     fn drop(&mut self) {
-        self.0.change(|order| order.lift(self.1, Instant::now()));
+        self.queue.change(|order| order.lift(self.barrier, Instant::now()));
     }
 }
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         Ticket::update(|ticket| ticket.waiters = ticket.waiters.saturating_sub(1));
-        let Some(id) = self.id else { return };
+        if self.is_decided {
+            return;
+        }
         let is_served = self.is_served.is_some_and(|flag| flag.load(Ordering::Relaxed));
         let remove = if is_served { Order::serve_aside } else { Order::leave };
         // A parcel is dropped outside the lock.
-        let _reply = self.queue.change(|order| remove(order, id, Instant::now()));
+        let _reply = self.queue.change(|order| remove(order, self.id, Instant::now()));
     }
 }
 

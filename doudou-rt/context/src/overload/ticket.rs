@@ -122,7 +122,9 @@ impl Flow {
     /// Returns a bit for [`Ticket::admitted`]. A request queues anew once its tenant is known, or
     /// the query that authenticates it would admit all requests of a busy tenant.
     pub(super) fn stage(self, resource: Resource) -> u8 {
-        1 << (resource as u8 * 2 + u8::from(self.tenant != 0))
+        // Each resource has two bits: one for work without a tenant, and one for work with one.
+        let has_tenant = self.tenant != 0;
+        1 << (resource as u8 * 2 + u8::from(has_tenant))
     }
 }
 
@@ -169,7 +171,11 @@ impl Ticket {
     /// Creates the ticket of a request for the route with this index.
     #[inline]
     pub fn new(route: Option<usize>, writes: bool, sheds: bool) -> Self {
-        let method = route.map_or(0, |route| (route as u16 & 0x3fff) + 1) + Flow::UNROUTED;
+        let method = match route {
+            // The mask keeps the sum below the bit `Flow::WRITES`.
+            Some(route) => Flow::UNROUTED + 1 + (route as u16 & 0x3fff),
+            None => Flow::UNROUTED,
+        };
         Self { method: if writes { method | Flow::WRITES } else { method }, sheds, ..Self::NONE }
     }
 
@@ -224,7 +230,11 @@ impl Ticket {
 
     /// Sets the result of [`is_at_entrance`](Self::is_at_entrance).
     pub fn set_at_entrance(&mut self, is_there: bool) {
-        self.admitted = self.admitted & !AT_ENTRANCE | if is_there { AT_ENTRANCE } else { 0 };
+        if is_there {
+            self.admitted |= AT_ENTRANCE;
+        } else {
+            self.admitted &= !AT_ENTRANCE;
+        }
     }
 
     /// Records that the request keeps a connection. Withholding the next one could deadlock it.
@@ -248,6 +258,11 @@ impl Ticket {
     /// Whether the request may have had a side effect.
     pub fn has_effect(&self) -> bool {
         self.effects > 0
+    }
+
+    /// Whether the request may have had a side effect, or was served at this [`Flow::stage`].
+    pub(super) fn has_started(&self, stage: u8) -> bool {
+        self.has_effect() || self.admitted & stage != 0
     }
 }
 

@@ -9,8 +9,9 @@ pub const INTERVAL: Duration = Duration::from_secs(10);
 /// The number of intervals that are kept.
 pub const INTERVALS: usize = 60;
 
-/// A bucket is an `f32` of milliseconds without this many bits, so each doubling has eight.
-/// Members exchange the numbers of buckets.
+/// The number of a bucket is the bits of an `f32` of milliseconds, without this many low bits.
+/// Three bits of the mantissa remain, so each doubling of the duration has eight buckets. Members
+/// exchange the numbers of buckets.
 const DROPPED_BITS: u32 = 20;
 
 /// A histogram of requests. Those of several nodes can be added, unlike percentiles.
@@ -52,12 +53,19 @@ impl Tally {
         let mut rank = (self.requests() * percent).div_ceil(100);
         for (bucket, requests) in &self.buckets {
             if rank <= *requests {
-                return f32::from_bits((u32::from(*bucket) * 2 + 1) << (DROPPED_BITS - 1)).into();
+                return middle_of(*bucket);
             }
             rank -= requests;
         }
         0.0
     }
+}
+
+/// Returns the milliseconds in the middle of a bucket.
+fn middle_of(bucket: u16) -> f64 {
+    let start = u32::from(bucket) << DROPPED_BITS;
+    let half_width = 1 << (DROPPED_BITS - 1);
+    f32::from_bits(start | half_width).into()
 }
 
 /// The requests of one route since startup.
@@ -72,8 +80,10 @@ pub struct History {
 }
 
 impl History {
-    /// Returns the current interval. `now` is the age of the recorder.
+    /// Adds the intervals that have begun, and returns the current one. `now` is the age of the
+    /// recorder.
     fn advance(&mut self, now: Duration) -> &mut Tally {
+        // Intervals count from 1, so that a new history gets at least one.
         let number = self.number.max(now.as_secs() / INTERVAL.as_secs() + 1);
         for _ in (self.number..number).take(INTERVALS) {
             if let Some(oldest) = self.intervals.remove(INTERVALS - 1) {

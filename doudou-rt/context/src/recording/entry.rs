@@ -16,11 +16,17 @@ const LONGEST_TEXT: usize = 2000;
 /// Maximum bytes of the target and the headers of a request.
 const LONGEST_HEAD: usize = 8 << 10;
 
-/// Maximum number of spans and bytes of text, after which only slow and failed spans are added.
-const ORDINARY: (usize, usize) = (448, 48 << 10);
+/// The size up to which an entry takes further spans.
+struct Capacity {
+    spans: usize,
+    text_bytes: usize,
+}
 
-/// Maximum number of spans and bytes of text.
-const ALL: (usize, usize) = (512, 64 << 10);
+/// The capacity after which only slow and failed spans are added.
+const ORDINARY_CAPACITY: Capacity = Capacity { spans: 448, text_bytes: 48 << 10 };
+
+/// The capacity for slow and failed spans.
+const FULL_CAPACITY: Capacity = Capacity { spans: 512, text_bytes: 64 << 10 };
 
 /// The text of a [`Kind::Wait`].
 pub(super) const WAIT: &str = "wait for a connection";
@@ -69,7 +75,10 @@ impl Outcome {
 
 /// A position in the text of an entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Text(u32, u32);
+pub struct Text {
+    start: u32,
+    end: u32,
+}
 
 /// The cause of an entry.
 #[derive(Debug, Clone, Copy)]
@@ -215,7 +224,9 @@ impl Entry {
         self.outcome = Outcome::Unfinished;
         self.id = self.push(id);
         self.name = self.push(&shortened(name));
-        (self.target, self.headers, self.traced) = Default::default();
+        self.target = Text::default();
+        self.headers = Text::default();
+        self.traced = None;
     }
 
     pub(super) fn set_tenant(&mut self, tenant: &str) {
@@ -243,7 +254,7 @@ impl Entry {
                 self.is_head_cut = true;
             }
         }
-        self.headers = Text(start as u32, self.text.len() as u32);
+        self.headers = Text { start: start as u32, end: self.text.len() as u32 };
     }
 
     /// Returns a text of this entry.
@@ -251,14 +262,14 @@ impl Entry {
         String::from_utf8_lossy(self.bytes(text))
     }
 
-    fn bytes(&self, Text(start, end): Text) -> &[u8] {
+    fn bytes(&self, Text { start, end }: Text) -> &[u8] {
         self.text.get(start as usize..end as usize).unwrap_or_default()
     }
 
     fn push(&mut self, bytes: &[u8]) -> Text {
         let start = self.text.len();
         self.text.extend_from_slice(bytes);
-        Text(start as u32, self.text.len() as u32)
+        Text { start: start as u32, end: self.text.len() as u32 }
     }
 
     /// Adds a span with this text. Returns its index, unless the entry is full or has ended.
@@ -266,34 +277,43 @@ impl Entry {
         if self.duration.is_some() {
             return None;
         }
+
+        // A repeated span shares the text of the earlier one.
         let text = &*shortened(text);
-        let same = self
+        let earlier = self
             .spans
             .iter()
             .rposition(|existing| existing.kind == span.kind && self.bytes(existing.text) == text);
         let is_notable =
             span.duration.is_some_and(|duration| duration >= SLOW || span.outcome.is_failure());
-        let (spans, bytes) = if is_notable { ALL } else { ORDINARY };
-        let fits = same.is_some() || self.text.len() + text.len() <= bytes;
-        if self.spans.len() < spans && fits {
-            span.text = match same {
-                Some(same) => self.spans[same].text,
-                None => self.push(text),
-            };
-            self.spans.push(span);
-            return Some(self.spans.len() as u16 - 1);
+        let capacity = if is_notable { FULL_CAPACITY } else { ORDINARY_CAPACITY };
+        let text_fits = earlier.is_some() || self.text.len() + text.len() <= capacity.text_bytes;
+        if self.spans.len() >= capacity.spans || !text_fits {
+            self.count_overflow(&span, earlier);
+            return None;
         }
-        match (same, span.kind, span.duration) {
-            (Some(same), Kind::Statement, Some(duration)) => {
-                let same = &mut self.spans[same];
-                same.count = same.count.saturating_add(1);
-                same.duration = same.duration.map(|sum| sum.saturating_add(duration));
+
+        span.text = match earlier {
+            Some(earlier) => self.spans[earlier].text,
+            None => self.push(text),
+        };
+        self.spans.push(span);
+        Some(self.spans.len() as u16 - 1)
+    }
+
+    /// Counts a span that doesn't fit. `earlier` is the index of the last span with the same kind
+    /// and text, to which a statement is added as a further run.
+    fn count_overflow(&mut self, span: &Span, earlier: Option<usize>) {
+        match (earlier, span.kind, span.duration) {
+            (Some(earlier), Kind::Statement, Some(duration)) => {
+                let earlier = &mut self.spans[earlier];
+                earlier.count = earlier.count.saturating_add(1);
+                earlier.duration = earlier.duration.map(|sum| sum.saturating_add(duration));
             }
             // The span is added again when it ends.
             (_, Kind::Statement | Kind::Wait, None) => {}
             _ => self.omitted += 1,
         }
-        None
     }
 
     /// Removes the last span if it is the wait that began at `start`. Returns whether that wait is
@@ -303,10 +323,11 @@ impl Entry {
         let Some(wait) = self.spans.pop_if(|span| is_same(span)) else {
             return !self.spans.iter().any(is_same);
         };
-        if wait.text.1 as usize == self.text.len()
+        // Free its text, if that was stored last and no other span shares it.
+        if wait.text.end as usize == self.text.len()
             && self.spans.iter().all(|span| span.text != wait.text)
         {
-            self.text.truncate(wait.text.0 as usize);
+            self.text.truncate(wait.text.start as usize);
         }
         true
     }

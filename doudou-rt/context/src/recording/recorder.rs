@@ -47,6 +47,7 @@ struct Kept {
     /// Slow and failed entries. Ordinary ones displace them only beyond three quarters of the limit.
     notable: Queue,
     activity: Activity,
+    /// The entries that haven't ended, each at its [`Entry::slot`].
     running: Vec<Option<Arc<Recording>>>,
     /// The empty slots of `running`.
     free: Vec<usize>,
@@ -58,6 +59,23 @@ struct Queue {
     entries: VecDeque<(Arc<Recording>, usize)>,
     bytes: usize,
     has_displaced: bool,
+}
+
+impl Kept {
+    /// Removes the oldest entries until the others have at most `limit` bytes.
+    fn displace_oldest(&mut self, limit: usize) {
+        while self.ordinary.bytes + self.notable.bytes > limit {
+            let has_too_many_notable = self.notable.bytes > limit / 4 * 3;
+            let queue = if has_too_many_notable { &mut self.notable } else { &mut self.ordinary };
+            let Some((mut oldest, size)) = queue.entries.pop_front() else { break };
+            queue.bytes -= size;
+            queue.has_displaced = true;
+            // A reader, or a task that outlives its request, may still use it.
+            if size <= LARGEST_SPARE && Arc::get_mut(&mut oldest).is_some() {
+                let _ = SPARE.try_with(|spare| spare.set(Some(oldest)));
+            }
+        }
+    }
 }
 
 impl Recorder {
@@ -93,6 +111,7 @@ impl Recorder {
         self.begin(origin, current, method, |entry| entry.set_head(target, headers))
     }
 
+    /// Begins to record a request or a job. `complete` fills in the rest of the new entry.
     fn begin(
         self: &Arc<Self>,
         origin: Origin,
@@ -102,23 +121,18 @@ impl Recorder {
     ) -> Root {
         let key = self.next_key.fetch_add(1, Ordering::Relaxed);
         let start = Instant::now();
-        let spare = SPARE.try_with(Cell::take).ok().flatten();
-        let spare = spare.filter(|recording| Arc::ptr_eq(&recording.service, &self.service));
-        let recording = spare.unwrap_or_else(|| {
-            let entry = Mutex::new(Entry::new(origin, start));
-            Arc::new(Recording { service: self.service.clone(), entry })
-        });
+        let recording = self.spare_or_new(origin, start);
         let mut entry = recording.entry();
         match &current.id {
             Some(id) => entry.restart(key, origin, start, id.as_bytes(), name),
             // The server has its request ids switched off.
             None => entry.restart(key, origin, start, format!("{key:x}").as_bytes(), name),
         }
-        if let Some(own) =
-            self.exporter.get().and_then(|exporter| exporter.begin(current.trace.as_deref()))
+        if let Some(exporter) = self.exporter.get()
+            && let Some(own) = exporter.begin(current.trace.as_deref())
         {
-            let parent =
-                current.trace.replace(Box::new(own.clone())).map(|previous| previous.parent_id());
+            let caller_trace = current.trace.replace(Box::new(own.clone()));
+            let parent = caller_trace.map(|trace| trace.parent_id());
             entry.traced = Some(Box::new(Traced { own, parent }));
         }
         complete(&mut entry);
@@ -128,6 +142,18 @@ impl Recorder {
         Root { recorder: Some(self.clone()), scope }
     }
 
+    /// Returns the thread's spare recording if it came from this recorder, or else a new one.
+    fn spare_or_new(&self, origin: Origin, start: Instant) -> Arc<Recording> {
+        if let Ok(Some(spare)) = SPARE.try_with(Cell::take)
+            && Arc::ptr_eq(&spare.service, &self.service)
+        {
+            return spare;
+        }
+        let entry = Mutex::new(Entry::new(origin, start));
+        Arc::new(Recording { service: self.service.clone(), entry })
+    }
+
+    /// Adds a recording to the running ones, and returns its slot.
     fn add_running(&self, recording: Arc<Recording>) -> usize {
         let Kept { running, free, .. } = &mut *self.kept();
         let slot = free.pop().unwrap_or_else(|| {
@@ -138,6 +164,7 @@ impl Recorder {
         slot
     }
 
+    /// Ends an entry, exports it, and moves it from the running ones to a queue.
     fn keep(&self, recording: Arc<Recording>, outcome: Outcome) {
         let mut entry = recording.entry();
         let now = Instant::now();
@@ -154,27 +181,17 @@ impl Recorder {
         let slot = entry.slot;
         drop(entry);
 
-        let Kept { ordinary, notable, activity, running, free } = &mut *self.kept();
-        running[slot] = None;
-        free.push(slot);
+        let mut kept = self.kept();
+        kept.running[slot] = None;
+        kept.free.push(slot);
         if let Origin::Request { route, .. } = origin {
-            activity.count(route, now - self.started, took, outcome.is_failure());
+            kept.activity.count(route, now - self.started, took, outcome.is_failure());
         }
         let is_notable = took >= SLOW || outcome.is_failure();
-        let queue = if is_notable { &mut *notable } else { &mut *ordinary };
+        let queue = if is_notable { &mut kept.notable } else { &mut kept.ordinary };
         queue.entries.push_back((recording, size));
         queue.bytes += size;
-        while ordinary.bytes + notable.bytes > self.limit {
-            let has_too_many = notable.bytes > self.limit / 4 * 3;
-            let queue = if has_too_many { &mut *notable } else { &mut *ordinary };
-            let Some((mut oldest, size)) = queue.entries.pop_front() else { break };
-            queue.bytes -= size;
-            queue.has_displaced = true;
-            // A reader, or a task that outlives its request, may still use it.
-            if size <= LARGEST_SPARE && Arc::get_mut(&mut oldest).is_some() {
-                let _ = SPARE.try_with(|spare| spare.set(Some(oldest)));
-            }
-        }
+        kept.displace_oldest(self.limit);
     }
 
     fn kept(&self) -> MutexGuard<'_, Kept> {
@@ -197,10 +214,14 @@ impl Recorder {
     /// in preference, so their share means nothing.
     pub fn complete_for(&self) -> Duration {
         let kept = self.kept();
-        let queues =
-            [&kept.ordinary, &kept.notable].into_iter().filter(|queue| queue.has_displaced);
-        let oldest: Vec<_> =
-            queues.filter_map(|queue| Some(queue.entries.front()?.0.clone())).collect();
+        let mut oldest = Vec::new();
+        for queue in [&kept.ordinary, &kept.notable] {
+            if queue.has_displaced
+                && let Some((recording, _)) = queue.entries.front()
+            {
+                oldest.push(Arc::clone(recording));
+            }
+        }
         drop(kept);
         oldest.iter().map(|recording| recording.entry().ended_ago()).min().unwrap_or(Duration::MAX)
     }
@@ -219,9 +240,8 @@ impl Recorder {
 /// Begins to record an attempt of a job. The result records nothing if no server does.
 pub fn job(kind: &str, current: &mut Current, attempt: u32) -> Root {
     let recorder = OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
-    let begin =
-        |recorder: Arc<Recorder>| recorder.begin(Origin::Job { attempt }, current, kind, |_| {});
-    recorder.map(begin).unwrap_or_default()
+    let Some(recorder) = recorder else { return Root::default() };
+    recorder.begin(Origin::Job { attempt }, current, kind, |_| {})
 }
 
 /// A request or a job that is being recorded. Dropping it records a cancellation.
@@ -246,13 +266,9 @@ impl Root {
 
     /// Whether the entry has a log line with an error.
     pub fn has_error(&self) -> bool {
-        self.scope.recording.as_ref().is_some_and(|recording| {
-            recording
-                .entry()
-                .spans
-                .iter()
-                .any(|span| span.kind == Kind::Log && span.outcome.is_failure())
-        })
+        let Some(recording) = &self.scope.recording else { return false };
+        let entry = recording.entry();
+        entry.spans.iter().any(|span| span.kind == Kind::Log && span.outcome.is_failure())
     }
 
     /// Adds a redacted error as a log line.

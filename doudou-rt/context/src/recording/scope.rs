@@ -65,7 +65,8 @@ impl Scope {
     }
 }
 
-/// The thread-local is unavailable while the thread exits.
+/// Runs `work` on the scope of this thread. Returns `None` without running it if the scope is in
+/// use, or if the thread is exiting.
 #[inline]
 fn with_active<T>(work: impl FnOnce(&mut Scope) -> Option<T>) -> Option<T> {
     ACTIVE.try_with(|scope| work(&mut *scope.try_borrow_mut().ok()?)).ok().flatten()
@@ -74,7 +75,7 @@ fn with_active<T>(work: impl FnOnce(&mut Scope) -> Option<T>) -> Option<T> {
 /// Whether the code on this thread is recorded.
 #[inline]
 pub fn is_active() -> bool {
-    with_active(|scope| scope.recording.as_ref().map(|_| ())).is_some()
+    with_active(|scope| Some(scope.recording.is_some())).unwrap_or(false)
 }
 
 /// Names the tenant of the current recording, unless it has one.
@@ -84,7 +85,8 @@ pub fn set_tenant(tenant: &str) {
         return;
     }
     with_active(|scope| {
-        scope.recording.as_ref().map(|recording| recording.entry().set_tenant(tenant))
+        scope.recording.as_ref()?.entry().set_tenant(tenant);
+        Some(())
     });
 }
 
@@ -127,6 +129,7 @@ pub fn end_wait(start: Instant, took: Duration, is_ok: bool) {
     }
 }
 
+/// Begins a statement or a wait in the current recording, or ends it if it has a `duration`.
 #[inline(never)]
 fn database(
     kind: Kind,
@@ -140,12 +143,16 @@ fn database(
         let mut entry = scope.recording.as_ref()?.entry();
         let span = Span::new(kind, start);
         let span = Span { system, duration, outcome, parent: scope.parent, ..span };
-        match duration {
-            // Taking an idle connection is no wait.
-            Some(took)
-                if kind == Kind::Wait && took.as_millis() == 0 && entry.forget_wait(start) => {}
-            Some(_) => entry.end_span(span, text),
-            None => drop(entry.add(span, text)),
+        let Some(took) = duration else {
+            entry.add(span, text);
+            return Some(());
+        };
+
+        // Taking an idle connection is no wait.
+        let was_idle = kind == Kind::Wait && took.as_millis() == 0;
+        let is_forgotten = was_idle && entry.forget_wait(start);
+        if !is_forgotten {
+            entry.end_span(span, text);
         }
         Some(())
     });
@@ -187,7 +194,10 @@ impl OpenSpan {
 
     fn set_parent(&self, parent: Option<u16>) {
         with_active(|scope| {
-            Arc::ptr_eq(scope.recording.as_ref()?, &self.recording).then(|| scope.parent = parent)
+            if Arc::ptr_eq(scope.recording.as_ref()?, &self.recording) {
+                scope.parent = parent;
+            }
+            Some(())
         });
     }
 

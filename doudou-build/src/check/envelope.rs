@@ -53,6 +53,7 @@ fn refuse_reserved_fields(
     }
 }
 
+/// Returns the first reason why an envelope can't carry a variant, if there is one.
 fn refusal(
     envelope: &Envelope,
     variant: &ErrorVariant,
@@ -67,8 +68,10 @@ fn refusal(
     }
     // Inside the server and the clients, a reserved name has an underscore appended.
     for field in &variant.fields {
-        let reserved = field.wire.strip_suffix('_').filter(|name| PROBLEM_MEMBERS.contains(name));
-        if let Some(twin) = variant.fields.iter().find(|other| Some(&*other.wire) == reserved) {
+        if let Some(reserved) = field.wire.strip_suffix('_')
+            && PROBLEM_MEMBERS.contains(&reserved)
+            && let Some(twin) = variant.fields.iter().find(|other| other.wire == reserved)
+        {
             let message = format!("an error can't have both `{}` and `{}`", twin.wire, field.wire);
             return Some(
                 Diagnostic::error(message, field.span, "").with_help("rename one of them"),
@@ -81,8 +84,9 @@ fn refusal(
         let help = format!("add `code = {example}` after the status in its `#[status(…)]`");
         return Some(Diagnostic::error(message, variant.span, "").with_help(help));
     };
+    let message = envelope.refusal_of(code)?;
     let help = format!("the code of success is {}", envelope.success_code);
-    Some(Diagnostic::error(envelope.refusal_of(code)?, variant.span, "").with_help(help))
+    Some(Diagnostic::error(message, variant.span, "").with_help(help))
 }
 
 /// Warns of a variant with the status and the code of an `earlier` one.

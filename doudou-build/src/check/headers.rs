@@ -4,6 +4,27 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::is_token;
 use crate::model::{Field, Method, Place, Type};
 
+/// The headers whose value is, or may be, an HTTP date.
+const DATE_HEADERS: [&str; 8] = [
+    "date",
+    "expires",
+    "if-modified-since",
+    "if-range",
+    "if-unmodified-since",
+    "last-modified",
+    "retry-after",
+    "sunset",
+];
+
+/// The source of a response's `content-length`.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum ContentLength {
+    /// The server sets it from the body.
+    Automatic,
+    /// The result may declare it, because the response to HEAD has no body.
+    Declarable,
+}
+
 pub(super) fn check(
     method: &Method,
     diagnostics: &mut Vec<Diagnostic>,
@@ -30,12 +51,16 @@ pub(super) fn check(
     }
 }
 
-pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn of_response(
+    headers: &[Field],
+    content_length: ContentLength,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for field in headers {
         diagnostics.extend(invalid_name("header", &field.wire, field.span));
         diagnostics.extend(date(&field.wire, &field.ty.ty, field.span));
         let is_reserved = match &*field.wire.to_ascii_lowercase() {
-            "content-length" => !is_head,
+            "content-length" => content_length == ContentLength::Automatic,
             "transfer-encoding" => true,
             _ => false,
         };
@@ -46,16 +71,21 @@ pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Ve
     }
 }
 
-/// Warns of a time that is sent in one of HTTP's date headers. Released programs read only its
-/// type's own format, so that stays.
+/// Warns of a time that is sent in one of HTTP's date headers, but in its type's own format. That
+/// format is kept, because released programs read no other.
 pub(super) fn date(name: &str, ty: &Type, span: Span) -> Option<Diagnostic> {
-    const HEADERS: &str = "date expires if-modified-since if-range if-unmodified-since last-modified retry-after sunset";
-    let is_time = matches!(ty.item(), Type::Extern(ty) if ty.name != "HttpDate" && ty.name.contains("Date") || ty.format.as_deref() == Some("date-time"));
-    (is_time && HEADERS.split(' ').any(|header| header.eq_ignore_ascii_case(name))).then(|| {
-        let message = format!("`{name}` isn't sent as an HTTP date, so browsers and caches can't read it");
-        let help = "use the type `doudou_rt::HttpDate`, once no receiver is built with doudou 0.1.8 or earlier";
-        Diagnostic::error(message, span, "").with_help(help).tolerated()
-    })
+    let Type::Extern(ty) = ty.item() else { return None };
+    let is_named_date = ty.name != "HttpDate" && ty.name.contains("Date");
+    let is_time = is_named_date || ty.format.as_deref() == Some("date-time");
+    let is_date_header = DATE_HEADERS.iter().any(|header| header.eq_ignore_ascii_case(name));
+    if !is_time || !is_date_header {
+        return None;
+    }
+
+    let message =
+        format!("`{name}` isn't sent as an HTTP date, so browsers and caches can't read it");
+    let help = "use the type `doudou_rt::HttpDate`, once no receiver is built with doudou 0.1.8 or earlier";
+    Some(Diagnostic::error(message, span, "").with_help(help).tolerated())
 }
 
 fn reserved(name: &str, span: Span) -> Diagnostic {
@@ -65,9 +95,10 @@ fn reserved(name: &str, span: Span) -> Diagnostic {
 
 /// Reports a name that was derived from a non-ASCII identifier.
 fn invalid_name(kind: &str, name: &str, span: Span) -> Option<Diagnostic> {
-    (!is_token(name)).then(|| {
-        Diagnostic::error(format!("`{name}` isn't a valid {kind} name"), span, "")
-            .with_help(format!("give it an ASCII name: `#[{kind}(\"name\")]`"))
-            .tolerated()
-    })
+    if is_token(name) {
+        return None;
+    }
+    let message = format!("`{name}` isn't a valid {kind} name");
+    let help = format!("give it an ASCII name: `#[{kind}(\"name\")]`");
+    Some(Diagnostic::error(message, span, "").with_help(help).tolerated())
 }

@@ -34,10 +34,10 @@ pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Di
         refuse(part.span, "can't compare multipart forms", help);
     }
     let mut headers = method.params_in(Place::Header);
-    if let Some(own) =
+    if let Some(header) =
         headers.find(|header| header.wire.eq_ignore_ascii_case(IdempotencyKey::HEADER))
     {
         let help = "remove the parameter; a client sets the key with `.idempotency_key(…)`";
-        refuse(own.span, "already reads this header", help);
+        refuse(header.span, "already reads this header", help);
     }
 }

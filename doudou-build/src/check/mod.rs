@@ -44,10 +44,12 @@ pub(crate) fn check(
         reserved_path(method, &mut diagnostics);
         request::check(service, method, &mut diagnostics, &mut client_only);
         headers::check(method, &mut diagnostics, &mut client_only);
-        // Our own server reads both formats.
-        let sent = method.params_in(Place::Header).filter(|_| !sides.server);
-        client_only
-            .extend(sent.filter_map(|param| headers::date(&param.wire, &param.ty.ty, param.span)));
+        // Our own server reads both an HTTP date and the format of the parameter's type.
+        if !sides.server {
+            for param in method.params_in(Place::Header) {
+                client_only.extend(headers::date(&param.wire, &param.ty.ty, param.span));
+            }
+        }
         idempotency::check(service, method, &mut diagnostics);
         bodies(method, &mut diagnostics);
         output(service, method, &mut diagnostics);
@@ -87,6 +89,7 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
+/// Rejects duplicate names among headers, path parameters, cookies and parts.
 fn parameter_names(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     for place in [Place::Header, Place::Path, Place::Cookie, Place::Part] {
         let mut names = HashMap::new();
@@ -108,7 +111,7 @@ fn parameter_names(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
 }
 
 /// Describes the kind of body that a parameter belongs to, if any.
-fn body(param: &Param) -> Option<&'static str> {
+fn body_kind(param: &Param) -> Option<&'static str> {
     match param.place {
         Place::Body => Some("a JSON body"),
         Place::Text => Some("a text body"),
@@ -119,18 +122,26 @@ fn body(param: &Param) -> Option<&'static str> {
     }
 }
 
+/// Rejects parameters that would give a request a second body.
 fn bodies(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
-    let takes_parts = method.params.iter().any(Param::takes_parts);
-    let is_body =
-        |param: &&Param| body(param).is_some() && !(takes_parts && param.place == Place::Part);
-    let mut params = method.params.iter().filter(is_body);
+    // If a `#[body]` is read from a multipart form, the other parts belong to that form.
+    let body_takes_parts = method.params.iter().any(Param::takes_parts);
+    let is_part_of_body = |param: &Param| body_takes_parts && param.place == Place::Part;
+    let mut params =
+        method.params.iter().filter(|param| body_kind(param).is_some() && !is_part_of_body(param));
     let Some(first) = params.next() else { return };
-    let is_shared = |param: &Param| matches!(param.place, Place::Form | Place::Part);
-    for param in params.filter(|param| param.place != first.place || !is_shared(param)) {
-        let [what, other] = [param, first].map(|param| body(param).unwrap_or_default());
+
+    for param in params {
+        let is_same_form =
+            param.place == first.place && matches!(param.place, Place::Form | Place::Part);
+        if is_same_form {
+            continue;
+        }
+        let kind = body_kind(param).unwrap_or_default();
+        let first_kind = body_kind(first).unwrap_or_default();
         diagnostics.push(
-            Diagnostic::error("a request can have only one body", param.span, what)
-                .with_secondary(first.span, other)
+            Diagnostic::error("a request can have only one body", param.span, kind)
+                .with_secondary(first.span, first_kind)
                 .with_help("combine the parameters into one struct, or put `#[query]` on one"),
         );
     }
@@ -150,17 +161,19 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
         ),
         _ => {}
     }
-    let empty = method.reply(service).is_some_and(|reply| reply.body.is_none());
-    let has_body =
-        !empty || method.responses(service).iter().any(|response| response.reply.body.is_some());
-    if has_body && method.verb == Verb::Head {
+
+    // A result enum has no body of its own, but its variants may have one.
+    let has_own_body = method.reply(service).is_none_or(|reply| reply.body.is_some());
+    let has_any_body = has_own_body
+        || method.responses(service).iter().any(|response| response.reply.body.is_some());
+    if has_any_body && method.verb == Verb::Head {
         let help =
             "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too";
         let error = Diagnostic::error("an answer to HEAD has no body", output.span, "");
         let is_streamed = matches!(output.ty, Type::Events(_) | Type::Download);
         diagnostics.push(error.with_help(help).tolerated_if(!is_streamed));
     }
-    if !empty && [204, 205, 304].contains(&method.status) {
+    if has_own_body && [204, 205, 304].contains(&method.status) {
         let message = format!("a response with status {} has no body", method.status);
         diagnostics.push(
             Diagnostic::error(message, output.span, "this would be lost")
@@ -186,7 +199,9 @@ fn callers(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         }
         let Some(caller) = method.principal() else {
             let message = "authentication is optional, so the principal may be absent";
-            let name = caller.rsplit("::").next().filter(|_| !caller.contains('<')).unwrap_or("…");
+            let is_generic = caller.contains('<');
+            let name =
+                if is_generic { "…" } else { caller.rsplit("::").next().unwrap_or(caller) };
             let help = format!("take a `Context<Option<{name}>>`");
             diagnostics.push(Diagnostic::error(message, method.span, "").with_help(help));
             continue;
@@ -214,18 +229,11 @@ fn query_names(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnos
     let params: Vec<_> = method.params.iter().filter(|param| in_query(param.place)).collect();
     let mut names: HashMap<&str, Span> = HashMap::new();
     for param in &params {
-        let fields = match &param.ty.ty {
-            Type::Named(id) if param.place == Place::QueryFields => {
-                match &service.type_def(*id).kind {
-                    TypeKind::Struct(fields) => fields,
-                    _ => continue,
-                }
-            }
-            _ => {
-                query_name(&param.wire, param.span, &mut names, diagnostics);
-                continue;
-            }
+        let (Place::QueryFields, Type::Named(id)) = (param.place, &param.ty.ty) else {
+            query_name(&param.wire, param.span, &mut names, diagnostics);
+            continue;
         };
+        let TypeKind::Struct(fields) = &service.type_def(*id).kind else { continue };
         if fields.closed && params.len() > 1 {
             let message = format!("`{}` would reject the other query parameters", param.name);
             let help = "remove `deny_unknown_fields`, or put the other parameters into the struct";

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::headers;
+use super::headers::{self, ContentLength};
 use super::types::header_names;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{
@@ -15,52 +15,65 @@ pub(super) fn check(
     client_only: &mut Vec<Diagnostic>,
 ) {
     for method in &service.methods {
-        results(service, method, diagnostics);
+        check_results(service, method, diagnostics);
     }
     for error in &service.errors {
-        let mut by_body: HashMap<_, Vec<Response<'_>>> = HashMap::new();
         for variant in &error.variants {
-            let own = &variant.reply;
-            reply(own, false, diagnostics);
-            diagnostics.extend(conversion(error, variant));
-            if let Some(body) = own.body.as_ref().filter(|_| own.format.is_streamed()) {
-                let help = "write `#[body(bytes)]` on a `Vec<u8>`";
-                diagnostics.push(refusal(
-                    "the body of an error can't be streamed",
-                    body.ty.span,
-                    help,
-                ));
-            }
-            if let Some(header) = own.header("content-type").filter(|_| variant.is_problem) {
-                let help = "remove the header, or add a `#[body]` field";
-                diagnostics.push(refusal(
-                    "problem details have a fixed content type",
-                    header.span,
-                    help,
-                ));
-            }
-            if variant.is_problem {
-                continue;
-            }
-            let body = own.body.as_ref().map(|body| format!("{:?}", body.ty.ty));
-            let earlier = by_body.entry((variant.statuses, own.media_types(), body)).or_default();
-            if let Some(first) =
-                earlier.iter().find(|response| hides(**response, variant.response()))
-            {
-                let help = "merge the variants, or give them different statuses or body types";
-                client_only.push(ambiguous(*first, variant.response(), help));
-            }
-            earlier.push(variant.response());
+            check_error_variant(error, variant, diagnostics);
         }
+        check_ambiguous_variants(error, client_only);
     }
     if let Some(format) = service.error_format.as_ref().and_then(|ty| service.reply_of(ty)) {
-        reply(format, false, diagnostics);
+        check_reply(format, ContentLength::Automatic, diagnostics);
+    }
+}
+
+fn check_error_variant(
+    error: &ErrorDef,
+    variant: &ErrorVariant,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let reply = &variant.reply;
+    check_reply(reply, ContentLength::Automatic, diagnostics);
+    diagnostics.extend(check_from_problem(error, variant));
+
+    if reply.format.is_streamed()
+        && let Some(body) = &reply.body
+    {
+        let help = "write `#[body(bytes)]` on a `Vec<u8>`";
+        diagnostics.push(refusal("the body of an error can't be streamed", body.ty.span, help));
+    }
+    if variant.is_problem
+        && let Some(header) = reply.header("content-type")
+    {
+        let help = "remove the header, or add a `#[body]` field";
+        diagnostics.push(refusal("problem details have a fixed content type", header.span, help));
+    }
+}
+
+/// Reports the variants with a body of their own that a client would take for an earlier one.
+fn check_ambiguous_variants(error: &ErrorDef, client_only: &mut Vec<Diagnostic>) {
+    let mut alike: HashMap<_, Vec<Response<'_>>> = HashMap::new();
+    for variant in error.variants.iter().filter(|variant| !variant.is_problem) {
+        let response = variant.response();
+        let media_types = variant.reply.media_types();
+        let body_type = variant.reply.body.as_ref().map(|body| format!("{:?}", body.ty.ty));
+        let earlier = alike.entry((variant.statuses, media_types, body_type)).or_default();
+        if let Some(first) = earlier.iter().find(|first| hides(**first, response)) {
+            let help = "merge the variants, or give them different statuses or body types";
+            client_only.push(ambiguous(*first, response, help));
+        }
+        earlier.push(response);
     }
 }
 
 /// Rejects a variant with `#[from_problem]` that can't be made from a problem alone.
-fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
-    let reply = Some(&variant.reply).filter(|_| variant.from_problem)?;
+fn check_from_problem(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
+    if !variant.from_problem {
+        return None;
+    }
+
+    let reply = &variant.reply;
     let Some(body) = &reply.body else {
         let help = "add a `#[body]` field whose type implements `From<doudou_rt::Problem>`";
         return Some(refusal("`#[from_problem]` needs a body", variant.span, help));
@@ -70,16 +83,13 @@ fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
             "take a `String`, or a type of your own that implements `From<doudou_rt::Problem>`";
         return Some(refusal("this body can't be made from a problem", body.ty.span, help));
     }
-    let mut headers = reply.headers.iter();
-    if let Some(header) =
-        headers.find(|header| !matches!(header.ty.ty, Type::Option(_) | Type::List(_, None)))
-    {
-        return Some(refusal(
-            "a problem has no value for this header",
-            header.span,
-            "make it an `Option`",
-        ));
+
+    let may_be_absent = |ty: &Type| matches!(ty, Type::Option(_) | Type::List(_, None));
+    if let Some(header) = reply.headers.iter().find(|header| !may_be_absent(&header.ty.ty)) {
+        let help = "make it an `Option`";
+        return Some(refusal("a problem has no value for this header", header.span, help));
     }
+
     let mut others = error
         .variants
         .iter()
@@ -90,19 +100,26 @@ fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
     Some(refusal(&message, variant.span, "give that variant a `#[body]` without `#[from_problem]`"))
 }
 
-fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
+/// Checks the responses that a method's result declares.
+fn check_results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     let responses = method.responses(service);
     if responses.is_empty() {
         diagnostics.extend(missing_location(method.status, method.span));
     }
+
+    let content_length = if method.verb == Verb::Head {
+        ContentLength::Declarable
+    } else {
+        ContentLength::Automatic
+    };
     for (index, response) in responses.iter().enumerate() {
         let status = response.statuses;
-        let media_types = response.reply.media_types();
-        reply(response.reply, method.verb == Verb::Head, diagnostics);
+        check_reply(response.reply, content_length, diagnostics);
         if response.reply.header("location").is_none() {
             diagnostics.extend(missing_location(status.first(), response.span));
         }
-        if let (Some(_), Some(body)) = (response.variant, &response.reply.body)
+        if response.variant.is_some()
+            && let Some(body) = &response.reply.body
             && matches!(status, Statuses::Exact(204 | 205 | 304))
         {
             let message = format!("a response with status {status} has no body");
@@ -112,48 +129,62 @@ fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>
                 "remove the field, or mark it as a `#[header]`",
             ));
         }
-        let overlaps = |other: &&Response<'_>| {
-            let others = other.reply.media_types();
-            other.statuses == status
-                && (others == media_types
-                    || others.iter().any(|media_type| media_types.contains(media_type)))
-        };
-        if let Some(first) = responses[..index].iter().find(overlaps) {
+        if let Some(first) = responses[..index].iter().find(|first| overlap(**first, *response)) {
             let help = "give them different statuses or media types, or make the body an enum";
             diagnostics.push(ambiguous(*first, *response, help));
         }
     }
 }
 
-fn reply(reply: &Reply, is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
-    headers::of_response(&reply.headers, is_head, diagnostics);
+/// Whether two responses have the same status, and either a media type in common or no bodies.
+fn overlap(first: Response<'_>, second: Response<'_>) -> bool {
+    if first.statuses != second.statuses {
+        return false;
+    }
+    let first_types = first.reply.media_types();
+    let second_types = second.reply.media_types();
+    first_types == second_types
+        || first_types.iter().any(|media_type| second_types.contains(media_type))
+}
+
+/// Checks the headers and media types of one response.
+fn check_reply(reply: &Reply, content_length: ContentLength, diagnostics: &mut Vec<Diagnostic>) {
+    headers::of_response(&reply.headers, content_length, diagnostics);
     header_names(&reply.headers, diagnostics);
-    let Some(body) = &reply.body else { return };
+    diagnostics.extend(check_media_types(reply));
+}
+
+/// Reports media types that don't fit the format of the body, or that the server can't choose from.
+fn check_media_types(reply: &Reply) -> Option<Diagnostic> {
+    let body = reply.body.as_ref()?;
     let media_types = reply.media_types();
-    let is_open = media_types.len() > 1 || media_types.concat().contains('*');
-    let is_chosen = reply.format == BodyFormat::Download || reply.header("content-type").is_some();
-    let is_json = |media_type: &String| {
-        media_type.contains("json")
-            || !media_type.starts_with("text/") && !media_type.ends_with("xml")
-    };
-    let (message, help) = match reply.format {
-        BodyFormat::Events if media_types != [reply.format.media_type()] => {
-            ("an `EventStream` is always `text/event-stream`", "remove `media_type`")
-        }
-        _ if is_open && !is_chosen => (
-            "the server can't choose among these media types",
-            "declare one type, or add the field `#[header] content_type: String`",
-        ),
-        BodyFormat::Json if !media_types.iter().all(is_json) => {
-            let warning =
-                Diagnostic::warning("this body is JSON, but its media type isn't", body.span, "");
-            return diagnostics.push(
-                warning.with_help("write `#[body(text, media_type = \"…\")]` on a `String`"),
-            );
-        }
-        _ => return,
-    };
-    diagnostics.push(refusal(message, body.span, help));
+
+    if reply.format == BodyFormat::Events && media_types != [reply.format.media_type()] {
+        let message = "an `EventStream` is always `text/event-stream`";
+        return Some(refusal(message, body.span, "remove `media_type`"));
+    }
+
+    let needs_choice = media_types.len() > 1 || media_types.concat().contains('*');
+    let handler_chooses =
+        reply.format == BodyFormat::Download || reply.header("content-type").is_some();
+    if needs_choice && !handler_chooses {
+        let help = "declare one type, or add the field `#[header] content_type: String`";
+        return Some(refusal("the server can't choose among these media types", body.span, help));
+    }
+
+    if reply.format == BodyFormat::Json
+        && !media_types.iter().all(|media_type| may_be_json(media_type))
+    {
+        let message = "this body is JSON, but its media type isn't";
+        let help = "write `#[body(text, media_type = \"…\")]` on a `String`";
+        return Some(Diagnostic::warning(message, body.span, "").with_help(help));
+    }
+    None
+}
+
+fn may_be_json(media_type: &str) -> bool {
+    let is_text_or_xml = media_type.starts_with("text/") || media_type.ends_with("xml");
+    media_type.contains("json") || !is_text_or_xml
 }
 
 /// Whether the error variant `second` has all the headers that `first` requires.
@@ -170,11 +201,14 @@ fn ambiguous(first: Response<'_>, second: Response<'_>, help: &str) -> Diagnosti
         .with_secondary(first.span, "the same status and media type")
 }
 
+/// Returns the warning for a response without `location`, if its status is that of a redirect.
 fn missing_location(status: u16, span: Span) -> Option<Diagnostic> {
-    matches!(status, 301..=303 | 307 | 308).then(|| {
-        Diagnostic::warning(format!("the redirect with status {status} has no target"), span, "")
-            .with_help("return a struct or variant with `#[header] location: String`")
-    })
+    if !matches!(status, 301..=303 | 307 | 308) {
+        return None;
+    }
+    let message = format!("the redirect with status {status} has no target");
+    let help = "return a struct or variant with `#[header] location: String`";
+    Some(Diagnostic::warning(message, span, "").with_help(help))
 }
 
 fn refusal(message: &str, span: Span, help: &str) -> Diagnostic {

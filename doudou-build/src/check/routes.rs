@@ -27,14 +27,16 @@ fn unnamed(method: &Method) -> String {
 }
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let mut routes = HashMap::new();
-    let mut documented = HashMap::new();
+    let mut first_by_route = HashMap::new();
+    // The keys are paths as OpenAPI has them, where a rest parameter looks like any other.
+    let mut first_by_documented_path = HashMap::new();
     let mut paths = Vec::new();
     for method in &service.methods {
         let path = unnamed(method);
-        let first = *routes.entry((method.verb, path.clone())).or_insert(method);
+        let first = *first_by_route.entry((method.verb, path.clone())).or_insert(method);
         if !std::ptr::eq(first, method) {
-            let help = if [first, method].iter().any(|method| method.route_span == method.span) {
+            let has_implicit_path = |method: &Method| method.route_span == method.span;
+            let help = if has_implicit_path(first) || has_implicit_path(method) {
                 "rename one of them, or give it a path of its own: `#[get(\"/…\")]`"
             } else {
                 "change one of the paths: routes aren't tried in order, or told apart by types"
@@ -42,7 +44,8 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             diagnostics.push(conflict(first, method, "the same route", "again", help));
             continue;
         }
-        let first = *documented.entry(path.replace(REST, "{}")).or_insert(method);
+
+        let first = *first_by_documented_path.entry(path.replace(REST, "{}")).or_insert(method);
         if std::ptr::eq(first, method) {
             paths.push((path, method));
         } else if unnamed(first) != path {
@@ -51,11 +54,12 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             diagnostics.push(conflict(first, method, what, "second", help));
         }
     }
+
     let segments: Vec<_> = paths.iter().map(|(path, _)| in_matching_order(path)).collect();
     for (second, first) in ties(&segments) {
         let help = "a request can match both, and neither segment has more text: change a path";
-        let first = paths[first].1;
-        let second = paths[second].1;
+        let (_, first) = paths[first];
+        let (_, second) = paths[second];
         diagnostics.push(conflict(first, second, "ambiguous paths", "second", help));
     }
 }
@@ -77,39 +81,59 @@ fn in_matching_order(path: &str) -> Vec<&str> {
     segments
 }
 
+/// Segments with parameters that have the same precedence, each with the indexes of its paths.
+type Competitors<'a> = BTreeMap<&'a str, Vec<usize>>;
+
 /// Maps the index of each ambiguous path to that of an earlier path with the same precedence.
 fn ties(paths: &[Vec<&str>]) -> BTreeMap<usize, usize> {
     // Segments compete if they follow the same segments and have equally much text.
-    let mut groups: BTreeMap<_, BTreeMap<&str, Vec<usize>>> = BTreeMap::new();
+    let mut groups: BTreeMap<_, Competitors<'_>> = BTreeMap::new();
     for (index, path) in paths.iter().enumerate() {
-        for (at, segment) in path.iter().enumerate().filter(|(_, segment)| segment.contains("{}")) {
-            let group = groups.entry((&path[..at], segment.replace("{}", "").len())).or_default();
-            group.entry(segment).or_default().push(index);
+        for (at, &segment) in path.iter().enumerate() {
+            if segment.contains("{}") {
+                let preceding = &path[..at];
+                let text_length = segment.replace("{}", "").len();
+                let group = groups.entry((preceding, text_length)).or_default();
+                group.entry(segment).or_default().push(index);
+            }
         }
     }
+
     let mut ties = BTreeMap::new();
     for group in groups.values() {
-        // Overlapping segments agree in as much of their start and end as all segments have.
-        let start = group.keys().map(|segment| ends(segment).0.len()).min().unwrap_or(0);
-        let end = group.keys().map(|segment| ends(segment).1.len()).min().unwrap_or(0);
-        let mut buckets: HashMap<_, Vec<usize>> = HashMap::new();
-        for (segment, indexes) in group {
-            let key = (&segment[..start], &segment[segment.len() - end..]);
-            let others = buckets.entry(key).or_default();
-            ties.extend(indexes.iter().filter_map(|&index| {
-                let other =
-                    *others.iter().find(|&&other| may_overlap(&paths[other], &paths[index]))?;
-                Some((index.max(other), index.min(other)))
-            }));
-            others.extend(indexes);
-        }
+        add_ties(group, paths, &mut ties);
     }
     ties
 }
 
-/// Returns the text before the first parameter of a segment, and after the last one.
-fn ends(segment: &str) -> (&str, &str) {
-    (segment.split('{').next().unwrap_or(""), segment.rsplit('}').next().unwrap_or(""))
+/// Adds the pairs of paths that have different segments of `group` and may match the same request.
+fn add_ties(group: &Competitors<'_>, paths: &[Vec<&str>], ties: &mut BTreeMap<usize, usize>) {
+    // Two segments can overlap only if they agree over the length of the group's shortest prefix
+    // and shortest suffix. So only those in the same bucket are compared.
+    let prefix_length = group.keys().map(|segment| prefix(segment).len()).min().unwrap_or(0);
+    let suffix_length = group.keys().map(|segment| suffix(segment).len()).min().unwrap_or(0);
+    let mut buckets: HashMap<_, Vec<usize>> = HashMap::new();
+    for (segment, indexes) in group {
+        let key = (&segment[..prefix_length], &segment[segment.len() - suffix_length..]);
+        let bucket = buckets.entry(key).or_default();
+        for &index in indexes {
+            let rival = bucket.iter().find(|&&other| may_overlap(&paths[other], &paths[index]));
+            if let Some(&rival) = rival {
+                ties.insert(index.max(rival), index.min(rival));
+            }
+        }
+        bucket.extend(indexes);
+    }
+}
+
+/// Returns the text before the first parameter of a segment.
+fn prefix(segment: &str) -> &str {
+    segment.split('{').next().unwrap_or("")
+}
+
+/// Returns the text after the last parameter of a segment.
+fn suffix(segment: &str) -> &str {
+    segment.rsplit('}').next().unwrap_or("")
 }
 
 /// Returns `false` if no request can match both paths.
@@ -119,12 +143,10 @@ fn may_overlap(first: &[&str], second: &[&str]) -> bool {
         if a == REST || b == REST {
             return true;
         }
-        let (a_start, a_end) = ends(a);
-        let (b_start, b_end) = ends(b);
-        let overlap = (a.contains('{') || b.contains('{'))
-            && (a_start.starts_with(b_start) || b_start.starts_with(a_start))
-            && (a_end.ends_with(b_end) || b_end.ends_with(a_end));
-        if !overlap {
+        let has_parameter = a.contains('{') || b.contains('{');
+        let prefixes_agree = prefix(a).starts_with(prefix(b)) || prefix(b).starts_with(prefix(a));
+        let suffixes_agree = suffix(a).ends_with(suffix(b)) || suffix(b).ends_with(suffix(a));
+        if !(has_parameter && prefixes_agree && suffixes_agree) {
             return false;
         }
     }

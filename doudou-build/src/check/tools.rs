@@ -13,7 +13,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     for (_, name, method) in service.tools() {
         let help = "name the tool with `#[tool(\"other_name\")]`";
         diagnostics.extend(check_name("tool", name, method.span, &mut tools, help));
-        diagnostics.extend(check_method(service, method));
+        check_method(service, method, diagnostics);
         diagnostics.extend(method.params_in(Place::Header).filter_map(check_header));
         let mut names = HashMap::new();
         for argument in method.arguments(service) {
@@ -48,46 +48,51 @@ fn check_name<'a>(
     Some(error.with_secondary(first, "the first").with_help(help))
 }
 
-fn check_method(service: &Service, method: &Method) -> impl Iterator<Item = Diagnostic> {
-    let reply = method.reply(service);
-    let has_variants = reply.is_some_and(|reply| !reply.variants.is_empty());
-    let raw = [BodyFormat::Bytes, BodyFormat::Download, BodyFormat::Events];
-    let rules = [
-        (
-            method.docs.trim().is_empty(),
+/// Refuses the attributes and results that a tool can't have.
+fn check_method(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {
+    let mut refuse = |problem: &str, help: &str| {
+        let message = format!("a tool {problem}");
+        diagnostics.push(Diagnostic::error(message, method.span, "").with_help(help));
+    };
+
+    if method.docs.trim().is_empty() {
+        refuse(
             "needs a doc comment: a model chooses tools by their descriptions",
             "write `/// …` above the method, and say what it does",
-        ),
-        (
-            method.hidden,
+        );
+    }
+    if method.hidden {
+        refuse(
             "can't be `#[hidden]`: clients list it, and `doudou diff` needs it in the document",
             "remove one of the two attributes",
-        ),
-        (
-            method.idempotency_key.is_some_and(|key| key.required),
+        );
+    }
+    if method.idempotency_key.is_some_and(|key| key.required) {
+        refuse(
             "can't require an idempotency key: MCP clients send none",
             "remove `required`, or `#[tool]`",
-        ),
-        (
-            raw.iter().any(|&format| method.may_send(service, format)),
+        );
+    }
+
+    let raw_formats = [BodyFormat::Bytes, BodyFormat::Download, BodyFormat::Events];
+    if raw_formats.iter().any(|&format| method.may_send(service, format)) {
+        refuse(
             "can't return bytes, a download or an event stream: its result is one JSON value",
             SECOND_METHOD,
-        ),
-        (
-            has_variants || method.status >= 300,
+        );
+    }
+    let reply = method.reply(service);
+    let has_variants = reply.is_some_and(|reply| !reply.variants.is_empty());
+    if has_variants || method.status >= 300 {
+        refuse(
             "can't return a result enum or a redirect: a model sees no HTTP status",
             SECOND_METHOD,
-        ),
-        (
-            method.verb == Verb::Head
-                || !has_variants && reply.is_some_and(|reply| reply.body.is_none()),
-            "can't answer with headers alone: a model sees only the body",
-            SECOND_METHOD,
-        ),
-    ];
-    rules.into_iter().filter(|(is_broken, ..)| *is_broken).map(|(_, problem, help)| {
-        Diagnostic::error(format!("a tool {problem}"), method.span, "").with_help(help)
-    })
+        );
+    }
+    let has_only_headers = !has_variants && reply.is_some_and(|reply| reply.body.is_none());
+    if method.verb == Verb::Head || has_only_headers {
+        refuse("can't answer with headers alone: a model sees only the body", SECOND_METHOD);
+    }
 }
 
 /// Refuses a required header that the server removes from calls.
@@ -97,11 +102,11 @@ fn check_header(param: &Param) -> Option<Diagnostic> {
         param.default.is_some() || matches!(param.ty.ty, Type::Option(_) | Type::List(..));
     let is_per_call =
         name.starts_with("if-") || ["content-digest", "idempotency-key", "range"].contains(&&*name);
-    (is_per_call && !is_optional).then(|| {
-        let message =
-            format!("a tool can't require `{name}`: MCP clients can't set a header per call");
-        Diagnostic::error(message, param.span, "").with_help("take the value with `#[query]`")
-    })
+    if is_optional || !is_per_call {
+        return None;
+    }
+    let message = format!("a tool can't require `{name}`: MCP clients can't set a header per call");
+    Some(Diagnostic::error(message, param.span, "").with_help("take the value with `#[query]`"))
 }
 
 fn check_argument(service: &Service, argument: &Argument<'_>) -> Option<Diagnostic> {

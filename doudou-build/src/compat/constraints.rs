@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use super::document::Node;
 use super::graph::Graph;
 use super::normal::{Alternative, IN_BOTH_VERSIONS, Limit, Types, is_standard_format};
 use super::pair::{Context, Medium, Outcome, Pair, Usage};
@@ -43,15 +44,19 @@ impl<'a> Alternatives<'_, 'a> {
                 return;
             }
         }
+
         self.values();
+        // If the receiver lists its values, that list alone decides what it accepts.
         if receiver.values.is_some() {
             return;
         }
-        if sender
+
+        // The bounds don't matter if the sender lists its values, and the receiver allows them all.
+        let sent_values_fit = sender
             .values
             .as_ref()
-            .is_none_or(|all| !all.values().all(|value| receiver.limits.allow(value)))
-        {
+            .is_some_and(|listed| listed.values().all(|value| receiver.limits.allow(value)));
+        if !sent_values_fit {
             for change in old.limits.differences(&new.limits, types) {
                 let text = limit_words(change.name, [change.old, change.new]);
                 self.report(ChangeKind::Bound, effect_of(change.strictness), &text);
@@ -131,8 +136,8 @@ impl<'a> Alternatives<'_, 'a> {
         let old = self.old;
         let new = self.new;
         // A number without a format is a double.
-        let [was, is] =
-            [old, new].map(|alternative| *alternative.formats.get("float").unwrap_or(&"double"));
+        let was = if old.formats.contains("float") { "float" } else { "double" };
+        let is = if new.formats.contains("float") { "float" } else { "double" };
         if was != is && types.has(Types::FRACTION) {
             let effect = if is == "float" { Effect::NARROWER } else { Effect::WIDER };
             self.report(
@@ -141,8 +146,8 @@ impl<'a> Alternatives<'_, 'a> {
                 &format!("the format is `{is}` now, it was `{was}`"),
             );
         }
-        if old.steps != new.steps {
-            let (effect, text) = match (old.steps, new.steps) {
+        if old.multiple_of != new.multiple_of {
+            let (effect, text) = match (old.multiple_of, new.multiple_of) {
                 (_, None) => (Effect::WIDER, "any number now, not only multiples".to_owned()),
                 (None, Some(step)) => (Effect::NARROWER, format!("only multiples of {step} now")),
                 (Some(old), Some(new)) => {
@@ -168,50 +173,65 @@ impl<'a> Alternatives<'_, 'a> {
             };
             self.report(ChangeKind::Bound, effect, text);
         }
+
+        // OpenAPI 3.0 has no `prefixItems`.
         if old.first_items.is_empty() != new.first_items.is_empty() && !self.same_version() {
             return;
         }
-        let count = old.first_items.len().max(new.first_items.len());
-        for number in 0..=count {
-            let nodes = [old, new].map(|alternative| {
-                alternative.first_items.get(number..=number).unwrap_or(&alternative.items)
-            });
-            if nodes.iter().any(|nodes| !nodes.is_empty())
-                && [old, new].iter().all(|alternative| alternative.limits.allow_more_items(number))
-            {
-                self.nested(nodes.map(Usage::from), self.context.medium);
+        // The position after the longer `prefixItems` stands for all further items.
+        let prefix_length = old.first_items.len().max(new.first_items.len());
+        for position in 0..=prefix_length {
+            let old_item = item_schemas(old, position);
+            let new_item = item_schemas(new, position);
+            let has_schema = !old_item.is_empty() || !new_item.is_empty();
+            let may_exist =
+                old.limits.allow_more_items(position) && new.limits.allow_more_items(position);
+            if has_schema && may_exist {
+                self.nested([Usage::from(old_item), Usage::from(new_item)], self.context.medium);
             }
         }
     }
 
     fn strings(&mut self) {
-        let both = [(self.old, self.new), (self.new, self.old)];
-        let patterns = both.map(|(one, other)| {
-            let own = one.patterns.iter().filter(|(key, _)| !other.patterns.contains_key(*key));
-            own.map(|(_, pattern)| *pattern).collect::<Vec<_>>()
-        });
-        let formats = both.map(|(one, other)| {
-            // A custom format counts only if another custom one replaces it.
-            let replaced = other.formats.iter().any(|format| !is_standard_format(format));
-            let own = one.formats.difference(&other.formats).copied();
-            // A part without a type is a file.
-            let own = own.filter(|format| *format != "binary" || !self.is_any_text());
-            own.filter(|format| replaced || is_standard_format(format)).collect()
-        });
-        for (kind, [gone, added]) in
-            [(ChangeKind::Pattern, patterns), (ChangeKind::Format, formats)]
-        {
-            let effect = Effect { narrower: !added.is_empty(), wider: !gone.is_empty() };
-            let text = match (&*gone.join("`, `"), &*added.join("`, `")) {
-                ("", "") => continue,
-                (gone, "") => format!("the {kind} `{gone}` was removed"),
-                ("", added) => format!("the {kind} `{added}` is new"),
-                (gone, added) => format!("the {kind} is `{added}` now, it was `{gone}`"),
-            };
-            self.report(kind, effect, &text);
-        }
+        let removed = patterns_only_in(self.old, self.new);
+        let added = patterns_only_in(self.new, self.old);
+        self.report_differences(ChangeKind::Pattern, &removed, &added);
+
+        let removed = self.formats_only_in(self.old, self.new);
+        let added = self.formats_only_in(self.new, self.old);
+        self.report_differences(ChangeKind::Format, &removed, &added);
     }
 
+    /// Lists the formats that `one` has and `other` lacks, except those that make no difference.
+    fn formats_only_in(&self, one: &Alternative<'a>, other: &Alternative<'a>) -> Vec<&'a str> {
+        let other_has_custom = other.formats.iter().any(|format| !is_standard_format(format));
+        let mut formats = Vec::new();
+        for &format in one.formats.difference(&other.formats) {
+            // A part without a type is a file.
+            if format == "binary" && self.is_any_text() {
+                continue;
+            }
+            // A custom format counts only if another custom one replaces it.
+            if is_standard_format(format) || other_has_custom {
+                formats.push(format);
+            }
+        }
+        formats
+    }
+
+    /// Reports the patterns or formats that were removed or added, as one finding.
+    fn report_differences(&mut self, kind: ChangeKind, removed: &[&str], added: &[&str]) {
+        let effect = Effect { narrower: !added.is_empty(), wider: !removed.is_empty() };
+        let text = match (&*removed.join("`, `"), &*added.join("`, `")) {
+            ("", "") => return,
+            (removed, "") => format!("the {kind} `{removed}` was removed"),
+            ("", added) => format!("the {kind} `{added}` is new"),
+            (removed, added) => format!("the {kind} is `{added}` now, it was `{removed}`"),
+        };
+        self.report(kind, effect, &text);
+    }
+
+    /// Compares the keywords that have no normal form, for equality.
     fn keywords(&mut self) {
         let old = &self.old.keywords;
         let new = &self.new.keywords;
@@ -219,8 +239,12 @@ impl<'a> Alternatives<'_, 'a> {
             let was = old.get(keyword);
             let is = new.get(keyword);
             if was != is && (self.same_version() || IN_BOTH_VERSIONS.contains(keyword)) {
-                let effect = Effect { narrower: is.is_some(), wider: was.is_some() };
-                let effect = if *keyword == "not" { effect } else { Effect::OTHER };
+                // A new `not` only narrows, and a removed one only widens.
+                let effect = if *keyword == "not" {
+                    Effect { narrower: is.is_some(), wider: was.is_some() }
+                } else {
+                    Effect::BOTH
+                };
                 self.report(ChangeKind::Keyword, effect, &format!("`{keyword}` changed"));
             }
         }
@@ -240,6 +264,21 @@ impl<'a> Alternatives<'_, 'a> {
     }
 }
 
+/// Returns the schemas that apply to an array's item at `position`.
+fn item_schemas<'s, 'a>(array: &'s Alternative<'a>, position: usize) -> &'s [Node<'a>] {
+    match array.first_items.get(position) {
+        Some(schema) => std::slice::from_ref(schema),
+        None => &array.items,
+    }
+}
+
+/// Lists the patterns that `one` has and `other` lacks, as they are written.
+fn patterns_only_in<'a>(one: &Alternative<'a>, other: &Alternative<'a>) -> Vec<&'a str> {
+    let missing = one.patterns.iter().filter(|(key, _)| !other.patterns.contains_key(*key));
+    missing.map(|(_, pattern)| *pattern).collect()
+}
+
+/// Converts an order in which `Less` means that the new schema allows fewer values.
 fn effect_of(order: Ordering) -> Effect {
     match order {
         Ordering::Less => Effect::NARROWER,
@@ -248,8 +287,9 @@ fn effect_of(order: Ordering) -> Effect {
     }
 }
 
-fn limit_words(called: &str, ends: [Option<&Limit>; 2]) -> String {
-    match ends {
+/// Describes the change from an old to a new bound. `called` is the bound's name.
+fn limit_words(called: &str, bounds: [Option<&Limit>; 2]) -> String {
+    match bounds {
         [Some(old), Some(new)] => format!("{called} is {new} now, it was {old}"),
         [Some(old), None] => format!("{called}, {old}, was removed"),
         [None, Some(new)] => format!("{called} is {new} now, there was none"),

@@ -21,17 +21,10 @@ pub(super) fn compare<'a>(
         return;
     }
     for (name, content) in &old_types {
-        // A range stands for any of its types, unless clients upload files of their choice.
-        let narrower = || {
-            let is_upload = direction == Direction::Request && is_bytes(&comparison.old, content);
-            let within = new_types.iter().filter(|(other, _)| ranges(other).contains(name));
-            within.min_by_key(|(other, _)| *other != "application/json").filter(|_| !is_upload)
-        };
-        let covering = ranges(name).iter().find_map(|range| new_types.get_key_value(range));
-        match covering.or_else(narrower) {
+        match counterpart(&comparison.old, name, content, &new_types, direction) {
             Some((other_name, other)) => {
                 let name = if name.contains('*') { other_name } else { name };
-                schemas(comparison, name, [content, other], direction, owner);
+                compare_schemas(comparison, name, [content, other], direction, owner);
             }
             None => {
                 let message = format!("{owner} can no longer be `{name}`");
@@ -49,27 +42,52 @@ pub(super) fn compare<'a>(
     }
 }
 
-fn schemas<'a>(
+/// Returns the entry of `new_types` that takes the place of the old content type `name`.
+fn counterpart<'t, 'a>(
+    old_document: &Document<'a>,
+    name: &str,
+    old_content: &Node<'a>,
+    new_types: &'t BTreeMap<String, Node<'a>>,
+    direction: Direction,
+) -> Option<(&'t String, &'t Node<'a>)> {
+    let covering = ranges(name).iter().find_map(|range| new_types.get_key_value(range));
+    if covering.is_some() {
+        return covering;
+    }
+
+    // A range stands for any of its types, unless clients upload files of their choice.
+    let is_upload = direction == Direction::Request && is_bytes(old_document, old_content);
+    if is_upload {
+        return None;
+    }
+    // Among the types in the range, JSON is preferred.
+    let is_in_range = |media_type: &str| ranges(media_type).into_iter().any(|range| range == name);
+    let in_range = new_types.iter().filter(|(media_type, _)| is_in_range(media_type));
+    in_range.min_by_key(|(media_type, _)| *media_type != "application/json")
+}
+
+/// Queues the schemas of an old and a new content, in the encoding that their media type implies.
+fn compare_schemas<'a>(
     comparison: &mut Comparison<'a>,
     media_type: &str,
     [old, new]: [&Node<'a>; 2],
     direction: Direction,
     owner: &str,
 ) {
-    let Some((a, b)) = old.get("schema").zip(new.get("schema")) else { return };
+    let (Some(was), Some(is)) = (old.get("schema"), new.get("schema")) else { return };
     if media_type == "text/event-stream" {
         // As for other formats, raw bytes can be anything that the other side describes.
         if !is_bytes(&comparison.old, old) && !is_bytes(&comparison.new, new) {
-            let data = [event_data(&comparison.old, a), event_data(&comparison.new, b)];
+            let data = [event_data(&comparison.old, was), event_data(&comparison.new, is)];
             comparison.enqueue(data, direction, Medium::Json);
         }
     } else if media_type.ends_with("form-urlencoded") || media_type.starts_with("multipart/") {
         style::compare_form(comparison, [old, new], owner);
-        comparison.enqueue([a, b], direction, Medium::Form);
+        comparison.enqueue([was, is], direction, Medium::Form);
     } else if media_type.ends_with("/json") || media_type.ends_with("+json") {
-        comparison.enqueue([a, b], direction, Medium::Json);
+        comparison.enqueue([was, is], direction, Medium::Json);
     } else if !is_bytes(&comparison.old, old) && !is_bytes(&comparison.new, new) {
-        comparison.enqueue([a, b], direction, Medium::Text);
+        comparison.enqueue([was, is], direction, Medium::Text);
     }
 }
 
@@ -91,9 +109,13 @@ fn ranges(name: &str) -> [String; 3] {
 
 /// Returns the schema of an event's data. A document describes either that or the whole event.
 fn event_data<'a>(document: &Document<'a>, schema: Node<'a>) -> Node<'a> {
-    let data = unwrap(document, &schema).node.get("properties").and_then(|all| all.get("data"));
-    data.and_then(|data| data.get("contentSchema").or(data.get("x-contentSchema")))
-        .unwrap_or(schema)
+    if let Some(fields) = unwrap(document, &schema).node.get("properties")
+        && let Some(data) = fields.get("data")
+        && let Some(content) = data.get("contentSchema").or(data.get("x-contentSchema"))
+    {
+        return content;
+    }
+    schema
 }
 
 /// Whether content is described as raw bytes, or not at all.

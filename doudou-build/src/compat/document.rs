@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::rc::Rc;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::document::percent_decoded;
 
@@ -30,8 +30,8 @@ impl Pointer {
 
     /// Returns the name if this points to an entry of a section of `components`.
     pub(super) fn component(&self, section: &str) -> Option<&str> {
-        let (own, name) = self.0.strip_prefix("/components/")?.split_once('/')?;
-        (own == section && !name.contains('/')).then_some(name)
+        let (actual_section, name) = self.0.strip_prefix("/components/")?.split_once('/')?;
+        if actual_section == section && !name.contains('/') { Some(name) } else { None }
     }
 
     pub(super) fn is_inside(&self, outer: &Self) -> bool {
@@ -154,5 +154,9 @@ impl<'a> Document<'a> {
 
 /// Whether a schema has no constraints: `{}` or `true`.
 pub(super) fn is_empty(value: &Value) -> bool {
-    value.as_object().map_or(value == &Value::Bool(true), Map::is_empty)
+    match value {
+        Value::Object(keywords) => keywords.is_empty(),
+        Value::Bool(allows_all) => *allows_all,
+        _ => false,
+    }
 }

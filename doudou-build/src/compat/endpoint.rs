@@ -35,12 +35,20 @@ impl Operation<'_> {
 
 /// Returns the path of a server's URL, with the defaults of its variables.
 pub(super) fn base_path(server: &Node<'_>) -> String {
-    let pieces = server.text("url").unwrap_or_default().split(['{', '}']).enumerate();
-    let default = |name: &str| server.value["variables"][name]["default"].as_str().unwrap_or("");
-    let url: String =
-        pieces.map(|(at, piece)| if at % 2 == 1 { default(piece) } else { piece }).collect();
-    let rest = url.split_once("//").map_or(&*url, |(_, rest)| rest);
-    rest.find('/').map_or("", |at| &rest[at..]).trim_end_matches('/').to_owned()
+    let template = server.text("url").unwrap_or_default();
+    let mut url = String::new();
+    // Literal text and the names of variables alternate.
+    for (position, piece) in template.split(['{', '}']).enumerate() {
+        if position % 2 == 1 {
+            url.push_str(server.value["variables"][piece]["default"].as_str().unwrap_or(""));
+        } else {
+            url.push_str(piece);
+        }
+    }
+
+    let without_scheme = url.split_once("//").map_or(&*url, |(_, rest)| rest);
+    let Some(path_start) = without_scheme.find('/') else { return String::new() };
+    without_scheme[path_start..].trim_end_matches('/').to_owned()
 }
 
 /// Turns `/users/{id}` into `/users/{}`.

@@ -83,10 +83,15 @@ fn warn_of_statuses(comparison: &mut Comparison<'_>, was: &Node<'_>, is: &Node<'
             new.name, new.code, new.status, old.status
         );
         let at = (&was.at, &is.at);
-        let said = (new.name, message);
-        comparison
-            .push_with_help(ChangeKind::Envelope, Impact::Compatible, at, said, None)
-            .is_risky = true;
+        let change = comparison.push_with_help(
+            ChangeKind::Envelope,
+            Impact::Compatible,
+            at,
+            new.name,
+            message,
+            None,
+        );
+        change.is_risky = true;
     }
 }
 

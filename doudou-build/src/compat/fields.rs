@@ -10,11 +10,15 @@ use super::{ChangeKind, Direction, Effect};
 
 impl<'a> Alternatives<'_, 'a> {
     pub(super) fn objects(&mut self) {
-        let names = [self.old, self.new].map(|alternative| {
-            alternative.fields.keys().chain(&alternative.required).chain(alternative.tags.keys())
-        });
-        let names: BTreeSet<&str> = names.into_iter().flatten().copied().collect();
-        names.into_iter().for_each(|name| self.field(name));
+        let mut names: BTreeSet<&str> = BTreeSet::new();
+        for alternative in [self.old, self.new] {
+            names.extend(alternative.fields.keys().copied());
+            names.extend(alternative.required.iter().copied());
+            names.extend(alternative.tags.keys().copied());
+        }
+        for name in names {
+            self.field(name);
+        }
         self.unknown_fields();
         self.keys();
     }
@@ -24,13 +28,16 @@ impl<'a> Alternatives<'_, 'a> {
         let direction = context.direction;
         let is_form = context.medium == Medium::Form;
         let medium = if is_form { Medium::Text } else { Medium::Json };
-        let a = Field::of(&self.graph.old, old, name, direction, &context.at[0]);
-        let b = Field::of(&self.graph.new, new, name, direction, &context.at[1]);
+        let [old_at, new_at] = &context.at;
+        let was = Field::of(&self.graph.old, old, name, direction, old_at);
+        let is = Field::of(&self.graph.new, new, name, direction, new_at);
         let is_closed =
             |alternative: &Alternative<'_>| matches!(alternative.unknown, Unknown::Closed);
         let is_request = direction == Direction::Request;
-        let (kind, effect, text) = match (a.usage, b.usage) {
+
+        let (kind, effect, text) = match (was.usage, is.usage) {
             (Some(usage), None) => {
+                // The field is undeclared now, so the schema of undeclared fields applies to it.
                 if let Unknown::Like(nodes) = &new.unknown {
                     self.nested([usage, nodes[..].into()], medium);
                 }
@@ -41,19 +48,20 @@ impl<'a> Alternatives<'_, 'a> {
                 if let Unknown::Like(nodes) = &old.unknown {
                     self.nested([nodes[..].into(), usage], medium);
                 }
-                let effect = Effect { narrower: b.required && !a.required, wider: is_closed(old) };
-                let text = if is_request && b.required {
+                let effect =
+                    Effect { narrower: is.required && !was.required, wider: is_closed(old) };
+                let text = if is_request && is.required {
                     "added as a required field"
                 } else {
                     "field added"
                 };
                 (ChangeKind::FieldAdded, effect, text)
             }
-            (was, is) => {
-                if let Some(usages) = was.zip(is) {
-                    self.nested(usages.into(), medium);
+            (old_usage, new_usage) => {
+                if let (Some(old_usage), Some(new_usage)) = (old_usage, new_usage) {
+                    self.nested([old_usage, new_usage], medium);
                 }
-                let (effect, text) = match (a.required, b.required) {
+                let (effect, text) = match (was.required, is.required) {
                     (false, true) if is_request => (Effect::NARROWER, "it is now required"),
                     (false, true) => (Effect::NARROWER, "it is now always present"),
                     (true, false) => (Effect::WIDER, "it is now optional"),
@@ -62,7 +70,7 @@ impl<'a> Alternatives<'_, 'a> {
                 (ChangeKind::FieldRequired, effect, text)
             }
         };
-        self.outcome.findings.push(context.moved([a.at, b.at]).finding(kind, effect, text));
+        self.outcome.findings.push(context.moved([was.at, is.at]).finding(kind, effect, text));
     }
 
     fn unknown_fields(&mut self) {
@@ -70,10 +78,8 @@ impl<'a> Alternatives<'_, 'a> {
             [Unknown::Closed, Unknown::Closed] | [Unknown::Open, Unknown::Open] => return,
             [_, Unknown::Closed] => (Effect::NARROWER, "unknown fields are refused now"),
             [Unknown::Closed, _] => (Effect::WIDER, "unknown fields are now allowed"),
-            both => {
-                let nodes = both
-                    .map(|unknown| if let Unknown::Like(nodes) = unknown { &**nodes } else { &[] });
-                return self.nested(nodes.map(Usage::from), Medium::Json);
+            [old, new] => {
+                return self.nested([unknown_usage(old), unknown_usage(new)], Medium::Json);
             }
         };
         self.report(ChangeKind::UnknownFields, effect, text);
@@ -81,17 +87,34 @@ impl<'a> Alternatives<'_, 'a> {
 
     /// Compares `propertyNames`, which OpenAPI 3.0 can't express.
     fn keys(&mut self) {
-        let keys = [&self.old.keys, &self.new.keys];
-        let stated = keys.iter().filter(|nodes| !nodes.is_empty()).count();
-        if stated == 2 || stated == 1 && self.same_version() {
-            let usages = [0, 1].map(|side| {
-                let string =
-                    Node { value: &STRING, at: self.context.at[side].join("propertyNames") };
-                Usage::<'a>::from(&[&[string], &keys[side][..]].concat()[..])
-            });
-            self.nested(usages, Medium::Text);
+        let Self { old, new, context, .. } = *self;
+        let is_comparable = match (old.keys.is_empty(), new.keys.is_empty()) {
+            (true, true) => false,
+            (false, false) => true,
+            _ => self.same_version(),
+        };
+        if is_comparable {
+            let [old_at, new_at] = &context.at;
+            self.nested([key_usage(old, old_at), key_usage(new, new_at)], Medium::Text);
         }
     }
+}
+
+/// Returns the schemas that the values of undeclared fields must match, if there are any.
+fn unknown_usage<'a>(unknown: &Unknown<'a>) -> Usage<'a> {
+    let nodes = match unknown {
+        Unknown::Like(nodes) => nodes.clone(),
+        Unknown::Open | Unknown::Closed => Vec::new(),
+    };
+    Usage { nodes, values: Vec::new() }
+}
+
+/// Returns the schemas of an object's keys: they are strings, and match its `propertyNames`.
+fn key_usage<'a>(object: &Alternative<'a>, object_at: &Pointer) -> Usage<'a> {
+    let mut nodes: Vec<Node<'a>> =
+        vec![Node { value: &STRING, at: object_at.join("propertyNames") }];
+    nodes.extend_from_slice(&object.keys);
+    Usage { nodes, values: Vec::new() }
 }
 
 /// An object's field as it appears in one direction: in requests or in responses.
@@ -113,16 +136,20 @@ impl<'a> Field<'a> {
         let nodes = alternative.fields.get(name).cloned().unwrap_or_default();
         let values = alternative.tags.get(name).cloned().unwrap_or_default();
         let required = alternative.required.contains(name) || !values.is_empty();
-        let is_hidden = |node| {
-            let found = unwrap(document, node);
-            let [hidden, _] = direction.order([found.read_only, found.write_only]);
-            hidden || !required && is_null(found.node.value)
+        let carries_no_data = |node| {
+            let schema = unwrap(document, node);
+            let is_excluded = match direction {
+                Direction::Request => schema.read_only,
+                Direction::Response => schema.write_only,
+            };
+            is_excluded || (!required && is_null(schema.node.value))
         };
-        if values.is_empty() && nodes.iter().any(is_hidden) {
+        if values.is_empty() && nodes.iter().any(carries_no_data) {
             return Self { usage: None, required: false, at: object.clone() };
         }
         let at = nodes.first().map_or(object, |node| &node.at).clone();
         let is_declared = !nodes.is_empty() || !values.is_empty();
-        Self { usage: is_declared.then_some(Usage { nodes, values }), required, at }
+        let usage = if is_declared { Some(Usage { nodes, values }) } else { None };
+        Self { usage, required, at }
     }
 }

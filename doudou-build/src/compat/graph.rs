@@ -19,7 +19,9 @@ pub(super) struct Graph<'a> {
     /// The JSON text of the code of success, if the new document has an envelope.
     pub(super) success_code: Option<String>,
     vertices: Vec<Vertex<'a>>,
+    /// The pairs of schemas, by the addresses of their normal forms and their context.
     ids: HashMap<([usize; 2], Context), PairId>,
+    /// The normal forms, by the ids of a usage's nodes and the text of its values.
     normals: HashMap<(Vec<usize>, Vec<String>), Rc<Normal<'a>>>,
 }
 
@@ -42,8 +44,14 @@ struct Requirement {
 impl<'a> Graph<'a> {
     pub(super) fn new(old: Document<'a>, new: Document<'a>) -> Self {
         let success_code = envelope::success_code(&new).map(value_text);
-        let (vertices, ids, normals) = Default::default();
-        Self { old, new, success_code, vertices, ids, normals }
+        Self {
+            old,
+            new,
+            success_code,
+            vertices: Vec::new(),
+            ids: HashMap::new(),
+            normals: HashMap::new(),
+        }
     }
 
     /// Returns the normal form of a schema in `document`, which is computed once.
@@ -51,12 +59,12 @@ impl<'a> Graph<'a> {
         let mut ids: Vec<usize> = usage.nodes.iter().map(super::Node::id).collect();
         ids.sort_unstable();
         ids.dedup();
-        let entry =
-            self.normals.entry((ids, usage.values.iter().map(ToString::to_string).collect()));
+        let values = usage.values.iter().map(ToString::to_string).collect();
+        let entry = self.normals.entry((ids, values));
         entry.or_insert_with(|| Rc::new(Normal::of(document, &usage.nodes, &usage.values))).clone()
     }
 
-    /// Adds a pair, unless the graph has it already.
+    /// Adds a pair and returns its id. Two schemas that the graph has already keep their id.
     pub(super) fn add(&mut self, pair: Pair<'a>, context: Context) -> PairId {
         self.old.spend(1);
         let next = self.vertices.len();
@@ -78,13 +86,15 @@ impl<'a> Graph<'a> {
         next
     }
 
+    /// Compares the top level of a pair, once. Beyond the work limit, the outcome is empty.
     fn outcome(&mut self, id: PairId) -> Rc<Outcome> {
         if let Some(outcome) = &self.vertices[id].outcome {
             return Rc::clone(outcome);
         }
         let (pair, context) = &*Rc::clone(&self.vertices[id].pair);
+        let has_budget = self.old.spend(0);
         let outcome = match pair {
-            _ if !self.old.spend(0) => Outcome::default(),
+            _ if !has_budget => Outcome::default(),
             Pair::Usages(usages) => schema::compare_usages(self, usages, context),
             Pair::Schemas(normals) => schema::compare(self, normals, context),
             Pair::Alternatives([old, new]) => constraints::compare(self, old, new, context),
@@ -103,14 +113,19 @@ impl<'a> Graph<'a> {
             if self.vertices[requirement.owner].breaks == Some(true) {
                 continue;
             }
-            match requirement.candidates.pop_front() {
-                Some(next) if self.search(next, &mut pending) => pending.push(requirement),
-                Some(next) => self.vertices[next].dependents.push(requirement),
-                None => {
-                    let owner = &mut self.vertices[requirement.owner];
-                    owner.breaks = Some(true);
-                    pending.append(&mut owner.dependents);
-                }
+            let Some(candidate) = requirement.candidates.pop_front() else {
+                // All candidates break, so the owner does too.
+                let owner = &mut self.vertices[requirement.owner];
+                owner.breaks = Some(true);
+                pending.append(&mut owner.dependents);
+                continue;
+            };
+
+            let candidate_breaks = self.search(candidate, &mut pending);
+            if candidate_breaks {
+                pending.push(requirement);
+            } else {
+                self.vertices[candidate].dependents.push(requirement);
             }
         }
         self.vertices[id].breaks == Some(true)
@@ -122,14 +137,17 @@ impl<'a> Graph<'a> {
             return breaks;
         }
         let outcome = self.outcome(owner);
-        let children = outcome.children.iter().map(|child| [*child].into());
-        let choices = outcome
-            .sent
-            .iter()
-            .map(|sent| sent.candidates.iter().map(|candidate| candidate.pair).collect());
-        pending.extend(children.chain(choices).map(|candidates| Requirement { owner, candidates }));
+        for &child in &outcome.children {
+            pending.push(Requirement { owner, candidates: VecDeque::from([child]) });
+        }
+        for sent in &outcome.sent {
+            let candidates = sent.candidates.iter().map(|candidate| candidate.pair).collect();
+            pending.push(Requirement { owner, candidates });
+        }
+
         let breaks = outcome.findings.iter().any(|finding| finding.impact == Impact::Breaking);
-        *self.vertices[owner].breaks.insert(breaks)
+        self.vertices[owner].breaks = Some(breaks);
+        breaks
     }
 
     /// Returns the findings of a pair at any depth, except those that an earlier call returned.
@@ -137,12 +155,15 @@ impl<'a> Graph<'a> {
         let mut findings = Vec::new();
         let mut queue = VecDeque::from([root]);
         while let Some(id) = queue.pop_front() {
-            if !std::mem::replace(&mut self.vertices[id].reported, true) {
-                let outcome = self.outcome(id);
-                findings.extend_from_slice(&outcome.findings);
-                queue.extend(&outcome.children);
-                queue.extend(variants::assign(self, &outcome, &mut findings));
+            if self.vertices[id].reported {
+                continue;
             }
+            self.vertices[id].reported = true;
+
+            let outcome = self.outcome(id);
+            findings.extend_from_slice(&outcome.findings);
+            queue.extend(&outcome.children);
+            queue.extend(variants::assign(self, &outcome, &mut findings));
         }
         findings
     }

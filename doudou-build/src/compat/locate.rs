@@ -10,16 +10,20 @@ use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind, f
 /// Converts breaking changes to diagnostics. `accept` is the advice on how to accept a change.
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
     let index = Index::new(service);
-    let changes = changes.iter().filter(|change| !index.is_still_written(change));
-    summarise(&changes.cloned().collect::<Vec<_>>())
-        .iter()
-        .map(|change| {
-            let help = change.help.iter().map(|help| format!("{help}; or "));
-            let help = help.collect::<String>() + accept;
-            let place = index.place(change);
-            Diagnostic::error(&change.message, place, "breaks existing clients").with_help(help)
-        })
-        .collect()
+    let breaking: Vec<Change> =
+        changes.iter().filter(|change| !index.is_still_written(change)).cloned().collect();
+
+    let mut diagnostics = Vec::new();
+    for change in summarise(&breaking) {
+        let help = match &change.help {
+            Some(help) => format!("{help}; or {accept}"),
+            None => accept.to_owned(),
+        };
+        let span = index.place(&change);
+        let error = Diagnostic::error(&change.message, span, "breaks existing clients");
+        diagnostics.push(error.with_help(help));
+    }
+    diagnostics
 }
 
 /// Converts the risky ones among compatible changes to warnings.
@@ -59,7 +63,7 @@ impl<'a> Index<'a> {
                     for variant in &item.variants {
                         index.schemas.entry(&variant.schema).or_insert(variant.span);
                         match &variant.data {
-                            Data::Fields(own) => index.add_fields(&variant.schema, &own.fields),
+                            Data::Fields(data) => index.add_fields(&variant.schema, &data.fields),
                             Data::Value(value) => index.add_struct(&variant.schema, &value.ty),
                             Data::None => {}
                         }
@@ -76,7 +80,7 @@ impl<'a> Index<'a> {
             if field.flatten {
                 self.add_struct(schema, &field.ty.ty);
             } else {
-                self.fields.extend([((schema, &*field.wire), field)]);
+                self.fields.insert((schema, &*field.wire), field);
             }
         }
     }
@@ -107,23 +111,25 @@ impl<'a> Index<'a> {
         let steps = steps(&change.new);
         let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
         let method = change.operation_id.as_deref().and_then(|id| self.methods.get(id));
-        let found = match &steps[..] {
+        let element_span = match &steps[..] {
             ["components", "schemas", name, rest @ ..] => {
                 let field = first_field(rest).and_then(|field| self.fields.get(&(*name, field)));
                 field.map(|field| field.span).or_else(|| self.schemas.get(name).copied())
             }
-            ["paths", _, _, rest @ ..] => {
-                method.map(|method| in_method(self.service, method, rest, change))
+            ["paths", _path, _verb, rest @ ..] => {
+                method.and_then(|method| in_method(self.service, method, rest, change))
             }
             ["paths"] => Some(self.service.span),
             _ => None,
         };
-        found.or(method.map(|method| method.span)).unwrap_or(self.service.span)
+        let method_span = method.map(|method| method.span);
+        element_span.or(method_span).unwrap_or(self.service.span)
     }
 }
 
-fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change) -> Span {
-    let found = match rest {
+/// Locates the part of a method that has changed. `rest` is the pointer within its operation.
+fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change) -> Option<Span> {
+    match rest {
         [] if change.kind == ChangeKind::RouteChanged => Some(method.route_span),
         ["parameters", ..] => {
             method.params.iter().find_map(|param| parameter(service, param, &change.subject))
@@ -143,27 +149,25 @@ fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change)
             method.output.as_ref().map(|output| output.span)
         }
         ["responses", status, ..] => {
-            let error = method.error.map(|error| &service.errors[error]);
-            let mut variants = error.into_iter().flat_map(|error| &error.variants);
+            let mut variants = method.error_variants(service).iter();
             let variant = variants.find(|variant| variant.statuses.to_string() == *status);
             variant.map(|variant| variant.span)
         }
         _ => None,
-    };
-    found.unwrap_or(method.span)
+    }
 }
 
 /// Locates an operation's parameter: a parameter of the method, or a field of one.
 fn parameter(service: &Service, param: &Param, wire: &str) -> Option<Span> {
-    match (param.place, &param.ty.ty) {
-        (Place::Body | Place::Form, _) => None,
-        (Place::QueryFields, ty) => named(flat_fields(ty, &service.types), Some(wire)),
-        _ => (param.wire == wire).then_some(param.span),
+    match param.place {
+        Place::Body | Place::Form => None,
+        Place::QueryFields => {
+            let fields = flat_fields(&param.ty.ty, &service.types);
+            fields.into_iter().find(|field| field.wire == wire).map(|field| field.span)
+        }
+        _ if param.wire == wire => Some(param.span),
+        _ => None,
     }
-}
-
-fn named<'a>(fields: impl IntoIterator<Item = &'a Field>, wire: Option<&str>) -> Option<Span> {
-    fields.into_iter().find(|field| Some(&*field.wire) == wire).map(|field| field.span)
 }
 
 /// Returns the outermost field in a pointer into a schema.

@@ -69,7 +69,7 @@ use document::{Document, Node, Pointer};
 pub use error::{CompatError, Side};
 use graph::{Graph, PairId};
 pub(crate) use locate::{diagnostics, warnings};
-use pair::{Context, Finding, Medium, Pair};
+use pair::{Context, Finding, Medium, Pair, Usage};
 pub use summary::{summarise, summarise_stored};
 use words::Sentence;
 
@@ -130,6 +130,8 @@ pub fn wider_access(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
     compare_operations(old.as_bytes(), new.as_bytes(), |comparison| comparison.widenings)
 }
 
+/// Reads two documents and compares their operations. `finish` then takes the result from the
+/// comparison.
 fn compare_operations(
     old: &[u8],
     new: &[u8],
@@ -155,7 +157,8 @@ enum Direction {
 }
 
 impl Direction {
-    /// Turns old and new into sender and receiver, or back. Old clients talk to the new server.
+    /// Turns `[old, new]` into `[sender, receiver]`, or the reverse. Old clients send requests to
+    /// the new server, and receive its responses.
     fn order<T>(self, [old, new]: [T; 2]) -> [T; 2] {
         match self {
             Self::Request => [old, new],
@@ -163,7 +166,8 @@ impl Direction {
         }
     }
 
-    fn senders(self) -> &'static str {
+    /// Returns the word for this direction in messages.
+    fn plural(self) -> &'static str {
         match self {
             Self::Request => "requests",
             Self::Response => "responses",
@@ -181,7 +185,7 @@ struct Effect {
 impl Effect {
     const NARROWER: Self = Self { narrower: true, wider: false };
     const WIDER: Self = Self { narrower: false, wider: true };
-    const OTHER: Self = Self { narrower: true, wider: true };
+    const BOTH: Self = Self { narrower: true, wider: true };
 
     fn impact(self, direction: Direction) -> Impact {
         breaking_if(match direction {
@@ -203,43 +207,61 @@ struct Comparison<'a> {
     /// The result of [`wider_access`].
     widenings: Vec<Change>,
     graph: Graph<'a>,
-    /// The schemas of parameters, headers and bodies, each with its operation.
-    roots: Vec<(PairId, Option<&'a str>)>,
+    /// The queued schemas, which [`Self::finish`] compares.
+    roots: Vec<Root<'a>>,
     /// The id of the current operation.
+    operation: Option<&'a str>,
+}
+
+/// The old and new schema of a parameter, header or body.
+struct Root<'a> {
+    pair: PairId,
+    /// The id of the operation that has it.
     operation: Option<&'a str>,
 }
 
 impl<'a> Comparison<'a> {
     fn new(old: Document<'a>, new: Document<'a>) -> Self {
         let graph = Graph::new(old.clone(), new.clone());
-        let (changes, widenings, roots) = Default::default();
-        Self { old, new, changes, widenings, graph, roots, operation: None }
+        Self {
+            old,
+            new,
+            changes: Vec::new(),
+            widenings: Vec::new(),
+            graph,
+            roots: Vec::new(),
+            operation: None,
+        }
     }
 
     /// Queues an old and a new schema for comparison.
     fn enqueue(&mut self, schemas: [Node<'a>; 2], direction: Direction, medium: Medium) {
         let context = Context { direction, medium, at: schemas.clone().map(|schema| schema.at) };
-        let pair = Pair::Usages(schemas.map(|schema| [schema][..].into()));
-        self.roots.push((self.graph.add(pair, context), self.operation));
+        let usages = schemas.map(|schema| Usage { nodes: vec![schema], values: Vec::new() });
+        let pair = self.graph.add(Pair::Usages(usages), context);
+        self.roots.push(Root { pair, operation: self.operation });
     }
 
     /// Whether `compare` finds a breaking change. Nothing is recorded.
     fn would_break(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
-        let changes = self.changes.len();
-        let roots = self.roots.len();
+        let changes_before = self.changes.len();
+        let roots_before = self.roots.len();
         compare(self);
-        let changes = self.changes.split_off(changes);
-        let roots = self.roots.split_off(roots);
+        let changes = self.changes.split_off(changes_before);
+        let roots = self.roots.split_off(roots_before);
         changes.iter().any(|change| change.impact == Impact::Breaking)
-            || roots.into_iter().any(|(root, _)| self.graph.breaks(root))
+            || roots.into_iter().any(|root| self.graph.breaks(root.pair))
     }
 
     /// Compares the queued schemas and returns all changes.
     fn finish(mut self) -> Vec<Change> {
-        for (root, operation) in std::mem::take(&mut self.roots) {
-            self.operation = operation;
-            self.graph.findings(root).into_iter().for_each(|finding| self.push_finding(finding));
+        for root in std::mem::take(&mut self.roots) {
+            self.operation = root.operation;
+            for finding in self.graph.findings(root.pair) {
+                self.push_finding(finding);
+            }
         }
+
         // A change in a shared element is reported once, for the first operation that uses it.
         let mut seen = HashSet::new();
         self.changes.retain(|change| {
@@ -249,6 +271,7 @@ impl<'a> Comparison<'a> {
         self.changes
     }
 
+    /// Records a change of a schema, with the name of its element in the message.
     fn push_finding(&mut self, Finding { kind, impact, is_wider, context, text }: Finding) {
         let Context { direction, at: [old, new], .. } = context;
         let named = match kind {
@@ -258,16 +281,17 @@ impl<'a> Comparison<'a> {
             _ => words::schema(&self.new, &new, direction),
         };
         let sentence = Sentence { element: named.element, text };
-        let said = (&*named.subject, sentence.to_string());
+        let message = sentence.to_string();
         let help = words::schema_help(kind, direction);
-        let change = self.push_with_help(kind, impact, (&old, &new), said, help);
+        let change = self.push_with_help(kind, impact, (&old, &new), &named.subject, message, help);
         change.sentence = Some(sentence);
         change.is_wider = is_wider;
     }
 
-    /// Counts the work of a cheap pairwise comparison of two lists.
-    fn spend_product(&mut self, some: usize, others: usize) -> bool {
-        self.old.spend(some.saturating_mul(others) / 16)
+    /// Counts the work of a cheap pairwise comparison of two lists. Returns `false` once the work
+    /// limit is reached.
+    fn spend_product(&mut self, old_length: usize, new_length: usize) -> bool {
+        self.old.spend(old_length.saturating_mul(new_length) / 16)
     }
 
     /// Records a change with its location in both documents.
@@ -279,15 +303,16 @@ impl<'a> Comparison<'a> {
         subject: &str,
         message: String,
     ) {
-        self.push_with_help(kind, impact, at, (subject, message), words::help(kind));
+        self.push_with_help(kind, impact, at, subject, message, words::help(kind));
     }
 
-    /// Notes that the latest change admits further callers, if `widens` is set.
-    fn note_widening(&mut self, widens: bool) {
-        self.widenings.extend(self.changes.last().filter(|_| widens).cloned());
+    /// Notes that the latest change admits further callers.
+    fn note_widening(&mut self) {
+        self.widenings.extend(self.changes.last().cloned());
     }
 
-    /// Records a change that admits further callers, and that no existing client notices.
+    /// Records a change that admits further callers, and that no existing client notices. Only
+    /// [`wider_access`] reports it.
     fn push_widening(&mut self, at: (&Pointer, &Pointer), message: String) {
         self.push(ChangeKind::Security, Impact::Compatible, at, "security", message);
         self.widenings.extend(self.changes.pop());
@@ -299,7 +324,8 @@ impl<'a> Comparison<'a> {
         kind: ChangeKind,
         impact: Impact,
         (old, new): (&Pointer, &Pointer),
-        (subject, message): (&str, String),
+        subject: &str,
+        message: String,
         help: Option<&str>,
     ) -> &mut Change {
         self.changes.push_mut(Change {
@@ -310,7 +336,7 @@ impl<'a> Comparison<'a> {
             operation_id: self.operation.map(str::to_owned),
             subject: subject.to_owned(),
             message,
-            help: help.filter(|_| impact == Impact::Breaking).map(str::to_owned),
+            help: if impact == Impact::Breaking { help.map(str::to_owned) } else { None },
             sentence: None,
             is_wider: false,
             is_risky: false,

@@ -2,6 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use serde_json::Value;
+
 use super::document::{Document, Node};
 use super::endpoint::Operation;
 use super::normal::{Types, Unknown, common_constraints, unwrap, value_text};
@@ -25,10 +27,16 @@ struct Parameter<'a> {
 }
 
 impl<'a> Parameter<'a> {
+    /// Returns the default of an optional parameter as text, so that `1` equals `"1"`.
     fn default(&self, document: &Document<'a>) -> Option<String> {
-        let default = unwrap(document, self.schema.as_ref()?).default;
-        let default = default.filter(|value| !value.is_null() && !self.required)?;
-        Some(default.as_str().map_or_else(|| value_text(default), str::to_owned))
+        if self.required {
+            return None;
+        }
+        match unwrap(document, self.schema.as_ref()?).default? {
+            Value::Null => None,
+            Value::String(text) => Some(text.clone()),
+            other => Some(value_text(other)),
+        }
     }
 
     /// Returns the fields of an object that is sent as one query parameter per field, or else the
@@ -36,8 +44,9 @@ impl<'a> Parameter<'a> {
     fn exploded(self, document: &Document<'a>) -> Vec<Self> {
         let object = common_constraints(document, self.schema.as_slice());
         let style = style::of(self.node.value, Types::OBJECT);
-        let is_deep = style.0 == "deepObject" && !matches!(object.unknown, Unknown::Like(_));
-        if object.fields.is_empty() || style != ("form", true) && !is_deep {
+        let is_deep = style.name == "deepObject" && !matches!(object.unknown, Unknown::Like(_));
+        let is_exploded = is_deep || (style.name == "form" && style.explode);
+        if object.fields.is_empty() || !is_exploded {
             return vec![self];
         }
         let fields = object.fields.into_iter().map(|(field, mut nodes)| {
@@ -54,12 +63,13 @@ impl<'a> Parameter<'a> {
         fields.collect()
     }
 
+    /// Whether `other` looks like this parameter under a new name.
     fn may_be_renamed_to(&self, other: &Self) -> bool {
         let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
-        self.place == other.place
-            && (plain(&self.name) == plain(&other.name)
-                || self.node.value.get("schema") == other.node.value.get("schema")
-                    && self.required == other.required)
+        let has_similar_name = plain(&self.name) == plain(&other.name);
+        let has_same_type = self.node.value.get("schema") == other.node.value.get("schema")
+            && self.required == other.required;
+        self.place == other.place && (has_similar_name || has_same_type)
     }
 }
 
@@ -71,38 +81,45 @@ pub(super) fn compare<'a>(
     new: &Operation<'a>,
     by_position: bool,
 ) {
-    let mut left = parameters(&comparison.old, old, by_position);
+    // Each step below takes the parameters that it matches out of these lists.
+    let mut removed = parameters(&comparison.old, old, by_position);
     let mut added = parameters(&comparison.new, new, by_position);
-    let mut pairs = take_pairs(&mut left, &mut added, |parameter| {
+    let mut pairs = take_pairs(&mut removed, &mut added, |parameter| {
         format!("{} {}", parameter.place, parameter.key)
     });
+
     // Equal paths have the same parameters, whether or not they are declared.
     let is_in_path = |parameter: &Parameter<'_>| by_position && parameter.place == "path";
     let is_header = |parameter: &Parameter<'_>, names: &[&str]| {
         parameter.place == "header" && names.contains(&&*parameter.key)
     };
-    left.retain(|parameter| !is_in_path(parameter) && !is_header(parameter, &IMPLICIT_HEADERS));
+    removed.retain(|parameter| !is_in_path(parameter) && !is_header(parameter, &IMPLICIT_HEADERS));
     added.retain(|parameter| !is_in_path(parameter) && !is_header(parameter, &["content-type"]));
-    pairs.extend(take_pairs(&mut left, &mut added, |parameter| parameter.name.clone()));
-    let renamed = match (&left[..], &added[..]) {
-        ([a], [b]) if a.may_be_renamed_to(b) => Some((left.remove(0), added.remove(0))),
-        _ => None,
-    };
+
+    // A parameter with the same name has moved. If then one is left on each side, it may have been
+    // renamed.
+    pairs.extend(take_pairs(&mut removed, &mut added, |parameter| parameter.name.clone()));
+    if let ([was], [is]) = (&removed[..], &added[..])
+        && was.may_be_renamed_to(is)
+    {
+        pairs.push((removed.remove(0), added.remove(0)));
+    }
+
     let name = new.name();
-    for old in left {
-        let message = format!("the parameter `{}` of {name} was removed", old.name);
-        let at = (&old.node.at, &new.node.at);
-        comparison.push(ChangeKind::ParameterRemoved, Impact::Breaking, at, &old.name, message);
+    for was in removed {
+        let message = format!("the parameter `{}` of {name} was removed", was.name);
+        let at = (&was.node.at, &new.node.at);
+        comparison.push(ChangeKind::ParameterRemoved, Impact::Breaking, at, &was.name, message);
     }
-    for (a, b) in pairs.into_iter().chain(renamed) {
-        compare_parameters(comparison, &a, &b, &name);
+    for (was, is) in pairs {
+        compare_parameters(comparison, &was, &is, &name);
     }
-    for b in added {
-        let must = if b.required { " and required" } else { "" };
-        let message = format!("the parameter `{}` of {name} is new{must}", b.name);
-        let at = (&old.node.at, &b.node.at);
-        let impact = breaking_if(b.required);
-        comparison.push(ChangeKind::ParameterAdded, impact, at, &b.name, message);
+    for is in added {
+        let must = if is.required { " and required" } else { "" };
+        let message = format!("the parameter `{}` of {name} is new{must}", is.name);
+        let at = (&old.node.at, &is.node.at);
+        let impact = breaking_if(is.required);
+        comparison.push(ChangeKind::ParameterAdded, impact, at, &is.name, message);
     }
 }
 
@@ -112,62 +129,78 @@ fn take_pairs<'a>(
     new: &mut Vec<Parameter<'a>>,
     key: fn(&Parameter<'a>) -> String,
 ) -> Vec<(Parameter<'a>, Parameter<'a>)> {
-    let positions: HashMap<_, _> = new.iter().map(key).zip(0..).collect();
-    let mut free = new.drain(..).map(Some).collect::<Vec<_>>();
+    let mut positions: HashMap<String, usize> = HashMap::new();
+    for (position, parameter) in new.iter().enumerate() {
+        positions.insert(key(parameter), position);
+    }
+
+    let mut unmatched = new.drain(..).map(Some).collect::<Vec<_>>();
     let mut pairs = Vec::new();
-    old.retain(|old| {
-        let found = positions.get(&key(old)).and_then(|at: &usize| free[*at].take());
-        found.map(|new| pairs.push((old.clone(), new))).is_none()
-    });
-    new.extend(free.into_iter().flatten());
+    for parameter in std::mem::take(old) {
+        if let Some(&position) = positions.get(&key(&parameter))
+            && let Some(counterpart) = unmatched[position].take()
+        {
+            pairs.push((parameter, counterpart));
+        } else {
+            old.push(parameter);
+        }
+    }
+    new.extend(unmatched.into_iter().flatten());
     pairs
 }
 
+/// Reports the changes between two parameters that match. `owner` names their operation.
 fn compare_parameters<'a>(
     comparison: &mut Comparison<'a>,
-    a: &Parameter<'a>,
-    b: &Parameter<'a>,
+    old: &Parameter<'a>,
+    new: &Parameter<'a>,
     owner: &str,
 ) {
-    let at = (&a.node.at, &b.node.at);
-    let what = match b.node.at.component("parameters") {
-        Some(_) => format!("the shared parameter `{}`", b.name),
-        None => format!("the parameter `{}` of {owner}", b.name),
+    let at = (&old.node.at, &new.node.at);
+    let what = match new.node.at.component("parameters") {
+        Some(_) => format!("the shared parameter `{}`", new.name),
+        None => format!("the parameter `{}` of {owner}", new.name),
     };
-    let types = style::types(&comparison.old, a.schema.as_slice())
-        .and(style::types(&comparison.new, b.schema.as_slice()));
-    let defaults = a.default(&comparison.old).zip(b.default(&comparison.new));
+    let types = style::types(&comparison.old, old.schema.as_slice())
+        .and(style::types(&comparison.new, new.schema.as_slice()));
+    let old_default = old.default(&comparison.old);
+    let new_default = new.default(&comparison.new);
     let mut report = |kind, impact, text: String| {
-        comparison.push(kind, impact, at, &b.name, format!("{what} {text}"));
+        comparison.push(kind, impact, at, &new.name, format!("{what} {text}"));
     };
-    if a.place != b.place {
-        let text = format!("is in the {} now, it was in the {}", b.place, a.place);
+
+    if old.place != new.place {
+        let text = format!("is in the {} now, it was in the {}", new.place, old.place);
         report(ChangeKind::ParameterMoved, Impact::Breaking, text);
-    } else if a.key != b.key {
-        let text = format!("was called `{}`", a.name);
+    } else if old.key != new.key {
+        let text = format!("was called `{}`", old.name);
         report(ChangeKind::ParameterRenamed, Impact::Breaking, text);
     }
-    if a.required != b.required {
-        let text = if b.required { "is now required" } else { "is now optional" };
-        report(ChangeKind::ParameterRequired, breaking_if(b.required), text.to_owned());
+    if old.required != new.required {
+        let text = if new.required { "is now required" } else { "is now optional" };
+        report(ChangeKind::ParameterRequired, breaking_if(new.required), text.to_owned());
     }
-    if a.place == b.place
-        && !a.is_deep
-        && !b.is_deep
-        && style::of(a.node.value, types) != style::of(b.node.value, types)
+    if old.place == new.place
+        && !old.is_deep
+        && !new.is_deep
+        && style::of(old.node.value, types) != style::of(new.node.value, types)
     {
         report(ChangeKind::ParameterStyle, Impact::Breaking, style::CHANGED.into());
     }
-    if a.node.flag("x-multi-segment") && !b.node.flag("x-multi-segment") {
+    if old.node.flag("x-multi-segment") && !new.node.flag("x-multi-segment") {
         report(ChangeKind::ParameterStyle, Impact::Breaking, "can no longer contain `/`".into());
     }
-    if let Some((was, is)) = defaults.filter(|(was, is)| was != is) {
+    if let (Some(was), Some(is)) = (old_default, new_default)
+        && was != is
+    {
         let text = format!("defaults to `{is}` now instead of `{was}`");
         report(ChangeKind::ParameterDefault, Impact::Breaking, text);
     }
-    match a.schema.clone().zip(b.schema.clone()) {
-        Some(schemas) => comparison.enqueue(schemas.into(), Direction::Request, Medium::Text),
-        None => content::compare(comparison, &a.node, &b.node, Direction::Request, &what),
+
+    if let (Some(was), Some(is)) = (&old.schema, &new.schema) {
+        comparison.enqueue([was.clone(), is.clone()], Direction::Request, Medium::Text);
+    } else {
+        content::compare(comparison, &old.node, &new.node, Direction::Request, &what);
     }
 }
 
@@ -177,29 +210,35 @@ fn parameters<'a>(
     operation: &Operation<'a>,
     by_position: bool,
 ) -> Vec<Parameter<'a>> {
-    let mut found: Vec<Parameter<'a>> = Vec::new();
-    let mut known = HashSet::new();
-    let own = operation.node.items_of("parameters");
-    for node in own.chain(operation.item.items_of("parameters")) {
+    let mut parameters = Vec::new();
+    let mut seen = HashSet::new();
+    // The operation's parameters come first, so that they override those of the path item.
+    let inherited = operation.item.items_of("parameters");
+    for node in operation.node.items_of("parameters").chain(inherited) {
         let Some(node) = document.resolve(node) else { continue };
         let (Some(name), Some(place)) = (node.text("name"), node.text("in")) else { continue };
-        let position = || operation.path.find(&format!("{{{name}}}"));
         let key = match place {
-            "path" if by_position => {
-                let position = position().map(|at| operation.path[..at].matches('{').count());
-                position.map_or_else(|| name.to_owned(), |number| number.to_string())
-            }
+            "path" if by_position => key_in_path(operation.path, name),
             "header" => name.to_lowercase(),
             _ => name.to_owned(),
         };
         let schema = node.get("schema");
         let required = place == "path" || node.flag("required");
-        let all =
-            Parameter { place, name: name.to_owned(), is_deep: false, key, node, schema, required }
-                .exploded(document);
-        found.extend(
-            all.into_iter().filter(|parameter| known.insert((place, parameter.key.clone()))),
-        );
+        let declared =
+            Parameter { place, name: name.to_owned(), is_deep: false, key, node, schema, required };
+        for parameter in declared.exploded(document) {
+            if seen.insert((place, parameter.key.clone())) {
+                parameters.push(parameter);
+            }
+        }
     }
-    found
+    parameters
+}
+
+/// Returns the position of a parameter among those of a path, or its name if the path lacks it.
+fn key_in_path(path: &str, name: &str) -> String {
+    match path.find(&format!("{{{name}}}")) {
+        Some(start) => path[..start].matches('{').count().to_string(),
+        None => name.to_owned(),
+    }
 }

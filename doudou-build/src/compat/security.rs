@@ -26,29 +26,15 @@ pub(super) fn compare<'a>(
     if was != is {
         let was_words = in_words(&was);
         let is_words = in_words(&is);
-        let shut_out = was.iter().any(|known| !is.iter().any(|needs| suffices(known, needs)));
+        let impact = breaking_if(!credentials_admit_all(&is, &was));
         let message = format!("{name} now requires {is_words} instead of {was_words}");
-        comparison.push(ChangeKind::Security, breaking_if(shut_out), at, "security", message);
-        let is_new = |known| !was.iter().any(|needs| suffices(known, needs));
-        comparison.note_widening(is.iter().any(is_new));
+        comparison.push(ChangeKind::Security, impact, at, "security", message);
+        if !credentials_admit_all(&was, &is) {
+            comparison.note_widening();
+        }
     }
-    let was = texts(&comparison.old, old, "x-roles");
-    let is = texts(&comparison.new, new, "x-roles");
-    if was != is {
-        // Any one role is sufficient. An empty list admits every caller.
-        let impact = match (was.is_empty(), is.is_empty()) {
-            (_, true) => Impact::Compatible,
-            (true, false) => Impact::Breaking,
-            (false, false) => breaking_if(!was.is_subset(&is)),
-        };
-        let list = |roles: &BTreeSet<&str>| match roles.len() {
-            0 => "no role".to_owned(),
-            _ => roles.iter().map(|role| format!("`{role}`")).collect::<Vec<_>>().join(" or "),
-        };
-        let message = format!("{name} now requires {} instead of {}", list(&is), list(&was));
-        comparison.push(ChangeKind::Roles, impact, at, "roles", message);
-        comparison.note_widening(!was.is_empty() && (is.is_empty() || !is.is_subset(&was)));
-    }
+
+    compare_roles(comparison, old, new);
     compare_callers(comparison, old, new);
     if new.node.flag("x-expose") && !old.node.flag("x-expose") {
         comparison.push_widening(at, format!("{name} is now exposed at the API gateway"));
@@ -58,6 +44,36 @@ pub(super) fn compare<'a>(
 /// Whether an operation accepts a request without credentials.
 pub(super) fn is_public<'a>(document: &Document<'a>, operation: &Operation<'a>) -> bool {
     credentials(document, operation).contains(&Credentials::new())
+}
+
+fn compare_roles<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new: &Operation<'a>) {
+    let was = texts(&comparison.old, old, "x-roles");
+    let is = texts(&comparison.new, new, "x-roles");
+    if was == is {
+        return;
+    }
+
+    let was_words = roles_in_words(&was);
+    let is_words = roles_in_words(&is);
+    let impact = breaking_if(!roles_admit_all(&is, &was));
+    let message = format!("{} now requires {is_words} instead of {was_words}", new.name());
+    comparison.push(ChangeKind::Roles, impact, (&old.node.at, &new.node.at), "roles", message);
+    if !roles_admit_all(&was, &is) {
+        comparison.note_widening();
+    }
+}
+
+/// Whether `roles` admit every caller that `others` admit. Any one role is sufficient, and an empty
+/// list admits every caller.
+fn roles_admit_all<'a>(roles: &BTreeSet<&'a str>, others: &BTreeSet<&'a str>) -> bool {
+    roles.is_empty() || (!others.is_empty() && others.is_subset(roles))
+}
+
+fn roles_in_words(roles: &BTreeSet<&str>) -> String {
+    if roles.is_empty() {
+        return "no role".to_owned();
+    }
+    roles.iter().map(|role| format!("`{role}`")).collect::<Vec<_>>().join(" or ")
 }
 
 /// Compares two lists of `#[callers]`. A new or removed list is a change of the credentials.
@@ -78,13 +94,23 @@ fn compare_callers<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new
         return;
     };
     comparison.push(ChangeKind::Security, impact, (&old.node.at, &new.node.at), "callers", message);
-    comparison.note_widening(!is.is_subset(&was));
+    if !is.is_subset(&was) {
+        comparison.note_widening();
+    }
 }
 
-/// Whether the old credentials satisfy the new requirement.
-fn suffices(known: &Credentials<'_>, needs: &Credentials<'_>) -> bool {
+/// Whether the alternative requirements `required` admit every caller that `others` admit.
+fn credentials_admit_all(
+    required: &BTreeSet<Credentials<'_>>,
+    others: &BTreeSet<Credentials<'_>>,
+) -> bool {
+    others.iter().all(|held| required.iter().any(|needs| suffices(held, needs)))
+}
+
+/// Whether the credentials that a caller holds satisfy a requirement.
+fn suffices(held: &Credentials<'_>, needs: &Credentials<'_>) -> bool {
     needs.iter().all(|(scheme, scopes)| {
-        known.iter().any(|(sent, granted)| accepts(scheme, sent) && scopes.is_subset(granted))
+        held.iter().any(|(sent, granted)| accepts(scheme, sent) && scopes.is_subset(granted))
     })
 }
 
@@ -95,8 +121,8 @@ fn accepts(scheme: &str, sent: &str) -> bool {
     let has_prefix =
         |scheme: &str| scheme.strip_prefix(KEY).is_some_and(|rest| rest.starts_with(':'));
     scheme == sent
-        || scheme == KEY && (has_prefix(sent) || sent == "bearer")
-        || sent == KEY && has_prefix(scheme)
+        || (scheme == KEY && (has_prefix(sent) || sent == "bearer"))
+        || (sent == KEY && has_prefix(scheme))
 }
 
 /// Returns a setting of the operation, or else of the document.
@@ -110,27 +136,27 @@ fn credentials<'a>(
     operation: &Operation<'a>,
 ) -> BTreeSet<Credentials<'a>> {
     let security = setting(document, operation, "security");
-    let own_scopes = texts(document, operation, "x-scopes");
-    let mut found: BTreeSet<Credentials<'a>> = security
-        .iter()
-        .flat_map(Node::items)
-        .map(|alternative| {
-            let schemes = alternative.members().map(|(name, scopes)| {
-                let scopes = scopes.items().filter_map(|scope| scope.value.as_str());
-                (scheme(document, name), scopes.chain(own_scopes.iter().copied()).collect())
-            });
-            schemes.collect()
-        })
-        .collect();
-    if found.is_empty() {
-        found.insert(Credentials::new());
+    let extra_scopes = texts(document, operation, "x-scopes");
+    let mut alternatives = BTreeSet::new();
+    for requirement in security.iter().flat_map(Node::items) {
+        let mut credentials = Credentials::new();
+        for (name, listed) in requirement.members() {
+            let mut scopes = extra_scopes.clone();
+            scopes.extend(listed.items().filter_map(|scope| scope.value.as_str()));
+            credentials.insert(scheme(document, name), scopes);
+        }
+        alternatives.insert(credentials);
     }
-    found
+    if alternatives.is_empty() {
+        alternatives.insert(Credentials::new());
+    }
+    alternatives
 }
 
 /// Identifies a scheme by its wire format, because its name in the document may change.
 fn scheme(document: &Document<'_>, name: &str) -> String {
-    let schemes = document.root.get("components").and_then(|all| all.get("securitySchemes"));
+    let components = document.root.get("components");
+    let schemes = components.and_then(|components| components.get("securitySchemes"));
     let Some(scheme) = schemes.and_then(|schemes| document.member(&schemes, name)) else {
         return name.to_owned();
     };
@@ -154,18 +180,23 @@ fn scheme(document: &Document<'_>, name: &str) -> String {
 }
 
 fn in_words(alternatives: &BTreeSet<Credentials<'_>>) -> String {
-    let alternatives = alternatives.iter().map(|credentials| {
-        let schemes = credentials.iter().map(|(scheme, scopes)| match scopes.len() {
-            0 => format!("`{scheme}`"),
-            _ => {
-                let scopes: Vec<&str> = scopes.iter().copied().collect();
-                format!("`{scheme}` with {}", scopes.join(", "))
-            }
-        });
-        let schemes: Vec<String> = schemes.collect();
-        if schemes.is_empty() { "nothing".to_owned() } else { schemes.join(" and ") }
-    });
-    alternatives.collect::<Vec<_>>().join(" or ")
+    alternatives.iter().map(credentials_in_words).collect::<Vec<_>>().join(" or ")
+}
+
+fn credentials_in_words(credentials: &Credentials<'_>) -> String {
+    if credentials.is_empty() {
+        return "nothing".to_owned();
+    }
+    let mut schemes = Vec::new();
+    for (scheme, scopes) in credentials {
+        if scopes.is_empty() {
+            schemes.push(format!("`{scheme}`"));
+        } else {
+            let scopes: Vec<&str> = scopes.iter().copied().collect();
+            schemes.push(format!("`{scheme}` with {}", scopes.join(", ")));
+        }
+    }
+    schemes.join(" and ")
 }
 
 /// Returns the strings of a setting that is a list.

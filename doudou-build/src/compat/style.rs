@@ -13,38 +13,49 @@ pub(super) fn types<'a>(document: &Document<'a>, nodes: &[Node<'a>]) -> Types {
     Normal::of(document, nodes, &[]).types()
 }
 
-/// Returns `style` and `explode` of a parameter or encoding. Styles that write values of these
-/// types in the same way give the same result.
-pub(super) fn of(declared: &Value, types: Types) -> (&str, bool) {
+/// The keywords `style` and `explode` of a parameter or encoding, in a canonical form.
+#[derive(PartialEq)]
+pub(super) struct Style<'a> {
+    pub(super) name: &'a str,
+    pub(super) explode: bool,
+}
+
+/// Returns the style of a parameter or encoding. Styles that write values of these types in the
+/// same way give the same result.
+pub(super) fn of(declared: &Value, types: Types) -> Style<'_> {
+    if declared.get("content").is_some() {
+        return Style { name: "content", explode: false };
+    }
+
     let is_simple = declared["in"] == "path" || declared["in"] == "header";
-    let style = declared["style"].as_str().unwrap_or(if is_simple { "simple" } else { "form" });
-    let explode = declared["explode"].as_bool().unwrap_or(style == "form");
+    let name = declared["style"].as_str().unwrap_or(if is_simple { "simple" } else { "form" });
+    let explode = declared["explode"].as_bool().unwrap_or(name == "form");
     let is_scalar = !types.has(Types::ARRAY.or(Types::OBJECT));
-    match style {
-        _ if declared.get("content").is_some() => ("content", false),
-        "label" | "matrix" => (style, explode && !is_scalar),
-        _ if is_scalar => ("scalar", false),
-        "simple" => (style, explode && types.has(Types::OBJECT)),
-        "deepObject" => (style, true),
-        _ if explode => ("form", true),
-        _ => (style, false),
+    match name {
+        "label" | "matrix" => Style { name, explode: explode && !is_scalar },
+        _ if is_scalar => Style { name: "scalar", explode: false },
+        "simple" => Style { name, explode: explode && types.has(Types::OBJECT) },
+        "deepObject" => Style { name, explode: true },
+        _ if explode => Style { name: "form", explode: true },
+        _ => Style { name, explode: false },
     }
 }
 
 /// Compares the encodings of the fields of two forms.
 pub(super) fn compare_form<'a>(
     comparison: &mut Comparison<'a>,
-    forms: [&Node<'a>; 2],
+    [old_form, new_form]: [&Node<'a>; 2],
     owner: &str,
 ) {
-    let old = common_constraints(&comparison.old, forms[0].get("schema").as_slice());
-    let new = common_constraints(&comparison.new, forms[1].get("schema").as_slice());
-    for (name, a) in old.fields {
-        let Some(b) = new.fields.get(name) else { continue };
-        let types = types(&comparison.old, &a).and(types(&comparison.new, b));
-        let [was, is] = forms.map(|form| of(&form.value["encoding"][name], types));
+    let old = common_constraints(&comparison.old, old_form.get("schema").as_slice());
+    let new = common_constraints(&comparison.new, new_form.get("schema").as_slice());
+    for (name, old_field) in old.fields {
+        let Some(new_field) = new.fields.get(name) else { continue };
+        let types = types(&comparison.old, &old_field).and(types(&comparison.new, new_field));
+        let was = of(&old_form.value["encoding"][name], types);
+        let is = of(&new_form.value["encoding"][name], types);
         if was != is {
-            let at = (&a[0].at, &b[0].at);
+            let at = (&old_field[0].at, &new_field[0].at);
             let message = format!("`{name}` in {owner} {CHANGED}");
             comparison.push(ChangeKind::ParameterStyle, Impact::Breaking, at, name, message);
         }

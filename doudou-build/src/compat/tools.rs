@@ -1,46 +1,59 @@
 //! Compares the `x-tool` of two operations. Their schemas are compared as those of HTTP.
 
+use std::collections::BTreeSet;
+
 use super::document::Node;
 use super::endpoint::Operation;
 use super::{ChangeKind, Comparison, Impact};
+
+/// The `x-tool` of an operation.
+struct Tool<'a> {
+    name: &'a str,
+    node: Node<'a>,
+}
+
+impl<'a> Tool<'a> {
+    fn of(operation: &Operation<'a>) -> Option<Self> {
+        let node = operation.node.get("x-tool")?;
+        Some(Self { name: node.text("name")?, node })
+    }
+
+    fn arguments(&self) -> BTreeSet<&'a str> {
+        self.node.items_of("arguments").filter_map(|argument| argument.value.as_str()).collect()
+    }
+}
 
 pub(super) fn compare<'a>(
     comparison: &mut Comparison<'a>,
     old: &Operation<'a>,
     new: &Operation<'a>,
 ) {
-    let tool = |operation: &Operation<'a>| {
-        let node = operation.node.get("x-tool")?;
-        Some((node.text("name")?, node))
-    };
     let mut report = |impact, name: &str, change: &str, help: &str| {
-        let said = (name, format!("the tool `{name}` {change}"));
+        let message = format!("the tool `{name}` {change}");
         let at = (&old.node.at, &new.node.at);
-        comparison.push_with_help(ChangeKind::Tool, impact, at, said, Some(help));
+        comparison.push_with_help(ChangeKind::Tool, impact, at, name, message, Some(help));
     };
-    let ((name, before), (new_name, after)) = match (tool(old), tool(new)) {
+    let (was, is) = match (Tool::of(old), Tool::of(new)) {
         (None, None) => return,
-        (None, Some((name, _))) => return report(Impact::Compatible, name, "is new", ""),
-        (Some((name, _)), None) => {
-            return report(Impact::Breaking, name, "was removed", "keep `#[tool]`");
+        (None, Some(added)) => return report(Impact::Compatible, added.name, "is new", ""),
+        (Some(removed), None) => {
+            return report(Impact::Breaking, removed.name, "was removed", "keep `#[tool]`");
         }
-        (Some(before), Some(after)) => (before, after),
+        (Some(was), Some(is)) => (was, is),
     };
-    if name != new_name {
+
+    let name = was.name;
+    if name != is.name {
         let help = format!("keep the name with `#[tool({name:?})]`");
-        report(Impact::Breaking, name, &format!("is called `{new_name}` now"), &help);
+        report(Impact::Breaking, name, &format!("is called `{}` now", is.name), &help);
     }
-    let arguments = |tool: &Node<'a>| -> std::collections::BTreeSet<&str> {
-        tool.items_of("arguments").filter_map(|argument| argument.value.as_str()).collect()
-    };
-    for argument in arguments(&before).difference(&arguments(&after)) {
+    for argument in was.arguments().difference(&is.arguments()) {
         let change = format!("no longer has the argument `{argument}`");
         report(Impact::Breaking, name, &change, "keep the parameter and its name");
     }
-    if before.get("wrapsResult").is_some()
-        && before.flag("wrapsResult") != after.flag("wrapsResult")
-    {
-        let now = if after.flag("wrapsResult") { "now" } else { "no longer" };
+    let wraps_result = is.node.flag("wrapsResult");
+    if was.node.get("wrapsResult").is_some() && was.node.flag("wrapsResult") != wraps_result {
+        let now = if wraps_result { "now" } else { "no longer" };
         let change = format!("{now} wraps its result in the member `result`");
         report(Impact::Breaking, name, &change, "keep the type of the result");
     }

@@ -88,7 +88,10 @@ pub(super) fn compare<'a>(
         outcome.received.push(unmatched(receiver, receiver_side, index.tag, context));
     }
 
-    let success_code = graph.success_code.clone().filter(|_| direction == Direction::Response);
+    let success_code = match direction {
+        Direction::Request => None,
+        Direction::Response => graph.success_code.clone(),
+    };
     let success = success_code.as_deref().and_then(|code| Some((code_key(&senders, code)?, code)));
 
     let split_senders = senders.into_iter().flat_map(|sender| index.split(sender));
@@ -151,7 +154,7 @@ fn add_pair<'a>(
 /// that of its whole `schema`.
 fn declaration(variant: &Variant<'_>, schema: &Pointer) -> Pointer {
     match &variant.alternative.variant {
-        Some((_, declared_at)) => declared_at.clone(),
+        Some(location) => location.declared_at.clone(),
         None => schema.clone(),
     }
 }
@@ -215,8 +218,8 @@ fn unmatched(variant: &Variant<'_>, side: Side, tag: Option<&str>, context: &Con
 
     // The finding points at the variant's entry in the old union.
     let [mut old_at, new_at] = context.at.clone();
-    if let Some((listed_at, _)) = &variant.alternative.variant {
-        old_at = listed_at.clone();
+    if let Some(location) = &variant.alternative.variant {
+        old_at = location.listed_at.clone();
     }
     let text = format!("{name} is no longer a variant");
     context.moved([old_at, new_at]).finding(ChangeKind::VariantRemoved, Effect::NARROWER, &text)

@@ -26,7 +26,7 @@ impl fmt::Display for Sentence {
         let Self { element: Element { name, directions }, text } = self;
         match directions[..] {
             [] => write!(f, "{name}: {text}"),
-            [only] => write!(f, "{name} in {}: {text}", only.senders()),
+            [only] => write!(f, "{name} in {}: {text}", only.plural()),
             _ => write!(f, "{name} in requests and responses: {text}"),
         }
     }
@@ -56,8 +56,8 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
     let steps: Vec<&str> = steps.iter().map(String::as_str).collect();
     match &steps[..] {
         ["components", "schemas", name, rest @ ..] => {
-            let tail = tail(rest);
-            Named::new(format!("`{name}{tail}`"), last_field(rest).unwrap_or(name))
+            let path = access_path(rest);
+            Named::new(format!("`{name}{path}`"), last_field(rest).unwrap_or(name))
                 .used_in(direction)
         }
         ["paths", path, verb, "parameters", _, ..] => {
@@ -87,41 +87,46 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
             within(rest, &of)
         }
         ["components", _, name, rest @ ..] => {
-            let subject = within(rest, &format!("`{name}` in {}", direction.senders())).subject;
-            Named { subject, ..within(rest, &format!("`{name}`")) }.used_in(direction)
+            let element = within(rest, &format!("`{name}`")).element;
+            let subject = match last_field(rest) {
+                Some(field) => field.to_owned(),
+                None => format!("`{name}` in {}", direction.plural()),
+            };
+            Named { element, subject }.used_in(direction)
         }
         _ => Named::new(format!("`{at}`"), &at.to_string()).used_in(direction),
     }
 }
 
-fn within(rest: &[&str], of: &str) -> Named {
-    let tail = tail(rest);
-    let text = match tail.strip_prefix('.').unwrap_or(&tail) {
-        "" => of.to_owned(),
-        tail => format!("`{tail}` in {of}"),
+/// Describes the field or item at the pointer `rest`, inside the element that is called `parent`.
+fn within(rest: &[&str], parent: &str) -> Named {
+    let path = access_path(rest);
+    let text = match path.strip_prefix('.').unwrap_or(&path) {
+        "" => parent.to_owned(),
+        path => format!("`{path}` in {parent}"),
     };
-    Named::new(text, last_field(rest).unwrap_or(of))
+    Named::new(text, last_field(rest).unwrap_or(parent))
 }
 
 /// Formats a pointer into a schema as an access path, such as `.tags[]`.
-fn tail(steps: &[&str]) -> String {
-    let mut tail = String::new();
+fn access_path(steps: &[&str]) -> String {
+    let mut path = String::new();
     let mut steps = steps.iter();
     while let Some(step) = steps.next() {
         match *step {
             "properties" => {
                 if let Some(name) = steps.next() {
-                    tail.push('.');
-                    tail.push_str(name);
+                    path.push('.');
+                    path.push_str(name);
                 }
             }
-            "items" | "prefixItems" | "x-prefixItems" => tail.push_str("[]"),
-            "additionalProperties" => tail.push_str("{}"),
-            "propertyNames" => tail.push_str("{key}"),
+            "items" | "prefixItems" | "x-prefixItems" => path.push_str("[]"),
+            "additionalProperties" => path.push_str("{}"),
+            "propertyNames" => path.push_str("{key}"),
             _ => {}
         }
     }
-    tail
+    path
 }
 
 fn last_field<'s>(steps: &[&'s str]) -> Option<&'s str> {
@@ -129,7 +134,7 @@ fn last_field<'s>(steps: &[&'s str]) -> Option<&'s str> {
     steps.get(at + 1).copied()
 }
 
-/// Returns the `name` member of the object at a pointer.
+/// Returns the `name` member of the object at a pointer, or else the pointer's last segment.
 fn name_of(document: &Document<'_>, steps: &[&str]) -> String {
     let at = steps.iter().fold(document.root.at.clone(), |at, step| at.join(step));
     let node = document.node(&at).and_then(|node| document.resolve(node));
@@ -137,6 +142,7 @@ fn name_of(document: &Document<'_>, steps: &[&str]) -> String {
     name.or(steps.last().copied()).unwrap_or_default().to_owned()
 }
 
+/// Names the operation that a document has for a path and an HTTP method.
 fn owner(document: &Document<'_>, path: &str, verb: &str) -> String {
     let item = document.root.get("paths").and_then(|paths| paths.get(path));
     let operation = item.and_then(|item| item.get(verb));

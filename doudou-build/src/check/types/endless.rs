@@ -17,26 +17,42 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// A type is finite once all the types that one of its variants needs are.
+/// A variant in the search for finite types.
+struct VariantState {
+    /// The number of the type that has the variant.
+    owner: usize,
+    /// How many of the types that the variant needs aren't known to be finite yet.
+    missing: usize,
+}
+
+/// Returns, for each declared type, whether it has a finite value. A type has one if all the types
+/// that one of its variants needs have one.
 fn finite_types(service: &Service) -> Vec<bool> {
-    // For each variant, its type and the number of needed types that aren't known to be finite.
     let mut variants = Vec::new();
+    // For each type, the positions in `variants` of those that need it.
     let mut needed_by = vec![Vec::new(); service.types.len()];
-    let mut pending = Vec::new();
+    let mut newly_finite = Vec::new();
     for (owner, def) in service.types.iter().enumerate() {
         for needed in needs(&def.kind) {
-            needed.iter().for_each(|inner| needed_by[*inner].push(variants.len()));
-            variants.push((owner, needed.len()));
-            pending.extend(needed.is_empty().then_some(owner));
+            for &inner in &needed {
+                needed_by[inner].push(variants.len());
+            }
+            variants.push(VariantState { owner, missing: needed.len() });
+            if needed.is_empty() {
+                newly_finite.push(owner);
+            }
         }
     }
+
     let mut finite = vec![false; service.types.len()];
-    while let Some(number) = pending.pop() {
+    while let Some(number) = newly_finite.pop() {
         finite[number] = true;
-        for variant in std::mem::take(&mut needed_by[number]) {
-            let (owner, missing) = &mut variants[variant];
-            *missing -= 1;
-            pending.extend((*missing == 0).then_some(*owner));
+        for position in std::mem::take(&mut needed_by[number]) {
+            let variant = &mut variants[position];
+            variant.missing -= 1;
+            if variant.missing == 0 {
+                newly_finite.push(variant.owner);
+            }
         }
     }
     finite
@@ -44,25 +60,29 @@ fn finite_types(service: &Service) -> Vec<bool> {
 
 /// Lists the types that each variant always contains. A struct has one variant.
 fn needs(kind: &TypeKind) -> Vec<Vec<usize>> {
-    let required = |fields: &Fields| {
-        let required = fields.fields.iter().filter(|field| field.required);
-        required.filter_map(|field| always_holds(&field.ty.ty)).collect()
-    };
-    let variant = |data: &Data| match data {
-        Data::None => Vec::new(),
-        Data::Value(value) => always_holds(&value.ty).into_iter().collect::<Vec<_>>(),
-        Data::Fields(fields) => required(fields),
-    };
     match kind {
-        TypeKind::Struct(fields) | TypeKind::Tuple(fields) => vec![required(fields)],
+        TypeKind::Struct(fields) | TypeKind::Tuple(fields) => vec![needs_of_fields(fields)],
         TypeKind::Newtype(inner, _) => {
             vec![always_holds(&inner.ty).into_iter().collect::<Vec<_>>()]
         }
         TypeKind::Enum(item) => {
-            item.variants.iter().map(|declared| variant(&declared.data)).collect()
+            item.variants.iter().map(|variant| needs_of_variant(&variant.data)).collect()
         }
         _ => vec![Vec::new()],
     }
+}
+
+fn needs_of_variant(data: &Data) -> Vec<usize> {
+    match data {
+        Data::None => Vec::new(),
+        Data::Value(value) => always_holds(&value.ty).into_iter().collect(),
+        Data::Fields(fields) => needs_of_fields(fields),
+    }
+}
+
+fn needs_of_fields(fields: &Fields) -> Vec<usize> {
+    let required = fields.fields.iter().filter(|field| field.required);
+    required.filter_map(|field| always_holds(&field.ty.ty)).collect()
 }
 
 /// Returns the number of the declared type that every value of `ty` contains.

@@ -12,36 +12,54 @@ use crate::model::{Data, Enum, Field, Fields, Service, Tagging, Type, TypeId, Ty
 const MAX_STEPS: usize = 1_000;
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let mut look =
-        |example: &Option<Value>, span: Span, fits: &dyn Fn(Checker<'_>, &Value) -> bool| {
-            let fit = |example: &Value| fits(Checker { service, steps: &Cell::new(0) }, example);
-            if let Some(example) = example.as_ref().filter(|example| !fit(example)) {
-                diagnostics.push(
-                    Diagnostic::error("the example doesn't match the type", span, "")
-                        .with_help(format!("replace `{example}` with a valid value")),
-                );
-            }
-        };
     for method in &service.methods {
         for param in &method.params {
-            look(&param.example, param.span, &|fit, value| fit.ty(value, &param.ty.ty));
+            if let Some(example) = &param.example
+                && !fits(service, example, &param.ty.ty)
+            {
+                diagnostics.push(mismatch(example, param.span));
+            }
         }
     }
+
     for (number, ty) in service.types.iter().enumerate() {
-        look(&ty.example, ty.span, &|fit, value| fit.named(value, TypeId(number)));
+        if let Some(example) = &ty.example
+            && !fits_declared(service, example, TypeId(number))
+        {
+            diagnostics.push(mismatch(example, ty.span));
+        }
         for field in ty.kind.fields() {
-            look(&field.example, field.span, &|fit, value| fit.ty(value, &field.ty.ty));
+            check_field(service, field, diagnostics);
         }
     }
+
     let variants = service.errors.iter().flat_map(|error| &error.variants);
     for field in variants.flat_map(crate::model::ErrorVariant::all_fields) {
-        look(&field.example, field.span, &|fit, value| fit.ty(value, &field.ty.ty));
+        check_field(service, field, diagnostics);
     }
+}
+
+fn check_field(service: &Service, field: &Field, diagnostics: &mut Vec<Diagnostic>) {
+    if let Some(example) = &field.example
+        && !fits(service, example, &field.ty.ty)
+    {
+        diagnostics.push(mismatch(example, field.span));
+    }
+}
+
+fn mismatch(example: &Value, span: Span) -> Diagnostic {
+    Diagnostic::error("the example doesn't match the type", span, "")
+        .with_help(format!("replace `{example}` with a valid value"))
 }
 
 /// Whether a JSON value matches a type, as far as the generator can tell.
 pub(crate) fn fits(service: &Service, value: &Value, ty: &Type) -> bool {
     Checker { service, steps: &Cell::new(0) }.ty(value, ty)
+}
+
+/// Like [`fits`], for the declared type `id`.
+fn fits_declared(service: &Service, value: &Value, id: TypeId) -> bool {
+    Checker { service, steps: &Cell::new(0) }.named(value, id)
 }
 
 /// A best-effort type checker for JSON values.
@@ -99,56 +117,73 @@ impl Checker<'_> {
         }
     }
 
-    /// Checks an object. `beside` lists additional allowed keys, such as a tag.
-    fn fields(self, value: &Value, fields: &Fields, beside: &[&str]) -> bool {
+    /// Checks an object. `extra_keys` are allowed in addition to the fields, such as a tag.
+    fn fields(self, value: &Value, fields: &Fields, extra_keys: &[&str]) -> bool {
         let Some(members) = value.as_object() else { return false };
-        let fits_field = |field: &Field| match members.get(&field.wire) {
-            _ if field.flatten => true,
-            Some(value) => self.ty(value, &field.ty.ty),
-            None => !field.required,
-        };
-        let known = fields.fields.iter().map(|field| &*field.wire).chain(beside.iter().copied());
-        let known: BTreeSet<&str> = known.filter(|_| fields.closed).collect();
-        let is_known = |name: &String| known.contains(&**name);
-        fields.fields.iter().all(fits_field) && (!fields.closed || members.keys().all(is_known))
+        for field in fields.fields.iter().filter(|field| !field.flatten) {
+            let is_valid = match members.get(&field.wire) {
+                Some(member) => self.ty(member, &field.ty.ty),
+                None => !field.required,
+            };
+            if !is_valid {
+                return false;
+            }
+        }
+        if !fields.closed {
+            return true;
+        }
+
+        let mut known: BTreeSet<&str> = fields.fields.iter().map(|field| &*field.wire).collect();
+        known.extend(extra_keys.iter().copied());
+        members.keys().all(|name| known.contains(name.as_str()))
     }
 
+    /// Checks that a value is one of an enum's variants.
     fn variant(self, value: &Value, item: &Enum) -> bool {
-        let find = |name: &str| item.by_wire(name);
-        let data = |variant: &Variant, value: &Value, beside: &[&str]| match &variant.data {
-            Data::None => true,
-            Data::Value(inner) => self.ty(value, &inner.ty),
-            Data::Fields(fields) => self.fields(value, fields, beside),
-        };
-        let tagged = |tag: &str| value.get(tag).and_then(Value::as_str).and_then(find);
+        let named_by_tag = |tag: &str| item.by_wire(value.get(tag)?.as_str()?);
         match &item.tagging {
-            Tagging::External if item.repr.is_some() => {
-                value.is_number() && find(&value.to_string()).is_some()
-            }
-            Tagging::External => match value {
-                Value::String(name) => {
-                    find(name).is_some_and(|variant| matches!(variant.data, Data::None))
+            Tagging::External => self.externally_tagged(value, item),
+            Tagging::Internal { tag } => {
+                let Some(variant) = named_by_tag(tag) else { return false };
+                match &variant.data {
+                    // The inner type may reject the tag as an unknown field.
+                    Data::Value(_) => true,
+                    _ => self.payload(value, variant, &[tag.as_str()]),
                 }
-                Value::Object(members) => match members.iter().next() {
-                    Some((name, value)) if members.len() == 1 => {
-                        find(name).is_some_and(|variant| data(variant, value, &[]))
-                    }
-                    _ => false,
-                },
-                _ => false,
-            },
-            Tagging::Internal { tag } => tagged(tag).is_some_and(|variant| match &variant.data {
-                // The inner type may reject the tag as an unknown field.
-                Data::Value(_) => true,
-                _ => data(variant, value, &[tag]),
-            }),
-            Tagging::Adjacent { tag, content } => tagged(tag).is_some_and(|variant| {
-                data(variant, value.get(content).unwrap_or(&Value::Null), &[])
-            }),
+            }
+            Tagging::Adjacent { tag, content } => {
+                let Some(variant) = named_by_tag(tag) else { return false };
+                self.payload(value.get(content).unwrap_or(&Value::Null), variant, &[])
+            }
             Tagging::Untagged => item.variants.iter().any(|variant| match &variant.data {
                 Data::None => value.is_null(),
-                _ => data(variant, value, &[]),
+                _ => self.payload(value, variant, &[]),
             }),
+        }
+    }
+
+    fn externally_tagged(self, value: &Value, item: &Enum) -> bool {
+        if item.repr.is_some() {
+            return value.is_number() && item.by_wire(&value.to_string()).is_some();
+        }
+        match value {
+            Value::String(name) => {
+                item.by_wire(name).is_some_and(|variant| matches!(variant.data, Data::None))
+            }
+            Value::Object(members) if members.len() == 1 => {
+                let Some((name, payload)) = members.iter().next() else { return false };
+                item.by_wire(name).is_some_and(|variant| self.payload(payload, variant, &[]))
+            }
+            _ => false,
+        }
+    }
+
+    /// Checks the data of a variant. A unit variant accepts any value.
+    fn payload(self, value: &Value, variant: &Variant, extra_keys: &[&str]) -> bool {
+        match &variant.data {
+            Data::None => true,
+            Data::Value(inner) => self.ty(value, &inner.ty),
+            Data::Fields(fields) => self.fields(value, fields, extra_keys),
         }
     }
 }

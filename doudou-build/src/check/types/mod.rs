@@ -10,7 +10,10 @@ use std::collections::HashMap;
 pub(super) use examples::fits;
 
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Data, Field, Fields, Service, Tagging, Type, TypeDef, TypeKind};
+use crate::model::{Data, Enum, Field, Fields, Service, Tagging, Type, TypeKind};
+
+/// The keys of a JSON object, each with the span of its first use. The object's tag has no span.
+type Names = HashMap<String, Option<Span>>;
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     for ty in &service.types {
@@ -23,23 +26,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                     "",
                 ));
             }
-            TypeKind::Enum(item) => {
-                variant_names(ty, diagnostics);
-                if item.tagging == Tagging::Untagged {
-                    shadowed::check(service, item, diagnostics);
-                }
-                let tag = match &item.tagging {
-                    Tagging::Internal { tag } => Some(&**tag),
-                    _ => None,
-                };
-                for variant in &item.variants {
-                    if let Data::Fields(fields) = &variant.data {
-                        check_fields(service, fields, tag, diagnostics);
-                    } else if let (Data::Value(value), Some(tag)) = (&variant.data, tag) {
-                        diagnostics.extend(shared_keys::check_tagged(service, &value.ty, tag));
-                    }
-                }
-            }
+            TypeKind::Enum(item) => check_enum(service, item, diagnostics),
             TypeKind::Reply(_) | TypeKind::Newtype(..) | TypeKind::Tuple(_) => {}
         }
     }
@@ -51,7 +38,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         for variant in &error.variants {
             let mut names = HashMap::new();
             for field in &variant.fields {
-                field_name(field, &mut names, diagnostics);
+                add_name(&field.wire, field.span, &mut names, diagnostics);
             }
         }
     }
@@ -59,71 +46,87 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     examples::check(service, diagnostics);
 }
 
+fn check_enum(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagnostic>) {
+    if item.tagging == Tagging::Untagged {
+        shadowed::check(service, item, diagnostics);
+    } else {
+        variant_names(item, diagnostics);
+    }
+
+    // Only an internal tag is in the same object as a variant's fields.
+    let tag = match &item.tagging {
+        Tagging::Internal { tag } => Some(&**tag),
+        _ => None,
+    };
+    for variant in &item.variants {
+        if let Data::Fields(fields) = &variant.data {
+            check_fields(service, fields, tag, diagnostics);
+        } else if let (Data::Value(value), Some(tag)) = (&variant.data, tag) {
+            diagnostics.extend(shared_keys::check_tagged(service, &value.ty, tag));
+        }
+    }
+}
+
+/// Checks the keys of a struct or a struct variant. `tag` is the internal tag of a variant's enum.
 fn check_fields(
     service: &Service,
     fields: &Fields,
     tag: Option<&str>,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let mut names: HashMap<String, Option<Span>> = HashMap::new();
-    let tags = tag.into_iter().chain(fields.tag.as_ref().map(|(tag, _)| &**tag));
-    names.extend(tags.map(|tag| (tag.to_owned(), None)));
-    field_names(service, fields, None, &mut names, diagnostics);
+    let mut names = Names::new();
+    if let Some(tag) = tag {
+        names.insert(tag.to_owned(), None);
+    }
+    if let Some((struct_tag, _)) = &fields.tag {
+        names.insert(struct_tag.clone(), None);
+    }
+
+    add_field_names(service, fields, None, &mut names, diagnostics);
     shared_keys::check_flattened(service, fields, &names, diagnostics);
     flattened_maps(fields, diagnostics);
 }
 
-/// Collects field names. `at` is the span of the field that `fields` is flattened into, if any.
-fn field_names(
+/// Adds the keys of fields, including those of flattened structs. `flattened_at` is the span of the
+/// outermost field that `fields` is flattened into, if any.
+fn add_field_names(
     service: &Service,
     fields: &Fields,
-    at: Option<Span>,
-    names: &mut HashMap<String, Option<Span>>,
+    flattened_at: Option<Span>,
+    names: &mut Names,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     for field in &fields.fields {
-        let span = at.unwrap_or(field.span);
-        match inside(service, field) {
-            Some(inner) => {
-                inner.tag.iter().for_each(|(tag, _)| one_name(tag, span, names, diagnostics));
-                field_names(service, inner, Some(span), names, diagnostics);
+        let span = flattened_at.unwrap_or(field.span);
+        if !field.flatten {
+            add_name(&field.wire, span, names, diagnostics);
+        } else if let Some(inner) = struct_fields(service, &field.ty.ty) {
+            if let Some((tag, _)) = &inner.tag {
+                add_name(tag, span, names, diagnostics);
             }
-            None if field.flatten => {}
-            None => one_name(&field.wire, span, names, diagnostics),
+            add_field_names(service, inner, Some(span), names, diagnostics);
         }
     }
 }
 
-/// Returns the fields that a flattened struct contributes.
-fn inside<'a>(service: &'a Service, field: &Field) -> Option<&'a Fields> {
-    let mut ty = &field.ty.ty;
+/// Returns the fields of a struct, or of an `Option` of one.
+fn struct_fields<'a>(service: &'a Service, mut ty: &Type) -> Option<&'a Fields> {
     if let Type::Option(inner) = ty {
         ty = inner;
     }
     let Type::Named(id) = ty else { return None };
     match &service.type_def(*id).kind {
-        TypeKind::Struct(fields) if field.flatten => Some(fields),
+        TypeKind::Struct(fields) => Some(fields),
         _ => None,
     }
 }
 
-fn field_name(
-    field: &Field,
-    names: &mut HashMap<String, Option<Span>>,
-    diagnostics: &mut Vec<Diagnostic>,
-) {
-    one_name(&field.wire, field.span, names, diagnostics);
-}
-
-fn one_name(
-    name: &str,
-    span: Span,
-    names: &mut HashMap<String, Option<Span>>,
-    diagnostics: &mut Vec<Diagnostic>,
-) {
-    match names.get(name) {
-        None => drop(names.insert(name.to_owned(), Some(span))),
-        Some(first) => diagnostics.push(duplicate(name, span, *first)),
+/// Adds a key to `names`, or reports it as a duplicate.
+fn add_name(name: &str, span: Span, names: &mut Names, diagnostics: &mut Vec<Diagnostic>) {
+    if let Some(first) = names.get(name) {
+        diagnostics.push(duplicate(name, span, *first));
+    } else {
+        names.insert(name.to_owned(), Some(span));
     }
 }
 
@@ -138,11 +141,8 @@ fn duplicate(name: &str, span: Span, first: Option<Span>) -> Diagnostic {
     }
 }
 
-fn variant_names(ty: &TypeDef, diagnostics: &mut Vec<Diagnostic>) {
-    let TypeKind::Enum(item) = &ty.kind else { return };
-    if item.tagging == Tagging::Untagged {
-        return;
-    }
+/// Rejects variants that have the same name on the wire.
+fn variant_names(item: &Enum, diagnostics: &mut Vec<Diagnostic>) {
     let mut names: HashMap<&str, Span> = HashMap::new();
     for variant in &item.variants {
         if let Some(first) = names.insert(&variant.wire, variant.span) {
@@ -172,13 +172,17 @@ fn flattened_maps(fields: &Fields, diagnostics: &mut Vec<Diagnostic>) {
     let flattened: Vec<&Field> = fields.fields.iter().filter(|field| field.flatten).collect();
     let is_map = |field: &&Field| matches!(field.ty.ty, Type::Map(..) | Type::Extern(_));
     let Some(at) = flattened.iter().position(is_map) else { return };
-    let shares = |field: &&Field| !matches!(field.ty.ty, Type::Named(_));
-    let before = flattened[..at].iter().copied().find(shares);
-    let Some(other) = flattened.get(at + 1).copied().or(before) else { return };
-    let message =
-        format!("`{}` would also capture the fields of `{}`", flattened[at].name, other.name);
+    let map = flattened[at];
+
+    // No flattened field may follow the map, and only declared types may precede it.
+    let is_declared_type = |field: &Field| matches!(field.ty.ty, Type::Named(_));
+    let following = flattened.get(at + 1).copied();
+    let preceding = flattened[..at].iter().copied().find(|field| !is_declared_type(field));
+    let Some(other) = following.or(preceding) else { return };
+
+    let message = format!("`{}` would also capture the fields of `{}`", map.name, other.name);
     diagnostics.push(
-        Diagnostic::error(message, flattened[at].span, "captures all remaining keys")
+        Diagnostic::error(message, map.span, "captures all remaining keys")
             .with_secondary(other.span, "also flattened")
             .with_help("flatten at most one map, put it last, and don't combine it with a flattened `Option`"),
     );

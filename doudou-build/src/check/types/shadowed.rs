@@ -25,22 +25,21 @@ impl Feature {
     }
 }
 
+/// The positions of variants, by a feature that a later variant needs in order to be read as them.
+/// With this index, not all pairs of variants are compared.
+type Index = HashMap<Feature, Vec<usize>>;
+
 /// Warns of each variant all of whose values an earlier one accepts. serde takes the first that fits.
 pub(super) fn check(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagnostic>) {
-    // Each variant is filed under one thing that it needs, so that not all pairs are compared.
-    let mut earlier: HashMap<Feature, Vec<usize>> = HashMap::new();
+    let mut earlier = Index::new();
     for (position, variant) in item.variants.iter().enumerate() {
-        let accepts =
-            |other: &&usize| accepts_all(service, &item.variants[**other].data, &variant.data);
-        let features = features_of(service, &variant.data);
-        let candidates = features.iter().filter_map(|feature| earlier.get(feature));
-        let Some(first) = candidates.filter_map(|others| others.iter().find(accepts)).min() else {
+        let Some(first) = first_accepting(service, item, &earlier, &variant.data) else {
             for need in needs_of(service, &variant.data, &earlier) {
                 earlier.entry(need).or_default().push(position);
             }
             continue;
         };
-        let first = &item.variants[*first];
+        let first = &item.variants[first];
         let message =
             format!("serde reads every `{}` as the variant `{}`", variant.ident, first.ident);
         let warning = Diagnostic::warning(message, variant.span, "never read").unless_meant();
@@ -51,6 +50,19 @@ pub(super) fn check(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagno
     }
 }
 
+/// Returns the position of the first of the `earlier` variants that accepts all values of `data`.
+fn first_accepting(service: &Service, item: &Enum, earlier: &Index, data: &Data) -> Option<usize> {
+    let accepts = |position: &usize| accepts_all(service, &item.variants[*position].data, data);
+    let mut first_by_feature = Vec::new();
+    for feature in features_of(service, data) {
+        if let Some(candidates) = earlier.get(&feature) {
+            first_by_feature.extend(candidates.iter().copied().find(accepts));
+        }
+    }
+    first_by_feature.into_iter().min()
+}
+
+/// Lists the features that the values of a variant have.
 fn features_of(service: &Service, data: &Data) -> Vec<Feature> {
     let mut features = Vec::new();
     match data {
@@ -71,11 +83,7 @@ fn features_of(service: &Service, data: &Data) -> Vec<Feature> {
 }
 
 /// Lists features of which a later variant must have one to be read as this one.
-fn needs_of(
-    service: &Service,
-    data: &Data,
-    earlier: &HashMap<Feature, Vec<usize>>,
-) -> Vec<Feature> {
+fn needs_of(service: &Service, data: &Data, earlier: &Index) -> Vec<Feature> {
     let mut needs = Vec::new();
     match data {
         Data::None => needs.push(Feature::Null),
@@ -83,6 +91,8 @@ fn needs_of(
         Data::Fields(_) => {}
     }
     if let Some(fields) = fields_of(service, data).filter(|fields| !fields.closed) {
+        // A later variant must have every required field, so one is enough for the index. The
+        // rarest one keeps the lists of candidates short.
         let required = fields.fields.iter().filter(|field| field.required).map(Feature::of_field);
         let rarest = required.min_by_key(|field| earlier.get(field).map_or(0, Vec::len));
         needs.push(rarest.unwrap_or(Feature::Object));
@@ -90,6 +100,7 @@ fn needs_of(
     needs
 }
 
+/// Whether the variant `first` is known to accept every value of the variant `later`.
 fn accepts_all(service: &Service, first: &Data, later: &Data) -> bool {
     match (first, later) {
         (Data::None, Data::None) => true,
@@ -110,6 +121,7 @@ fn accepts_all(service: &Service, first: &Data, later: &Data) -> bool {
     }
 }
 
+/// Returns the fields of a struct variant, or of the struct in a newtype variant if they are known.
 fn fields_of<'a>(service: &'a Service, data: &'a Data) -> Option<&'a Fields> {
     match data {
         Data::Fields(fields) => Some(fields),

@@ -1,7 +1,8 @@
 //! Finds keys that flattened enums, nested tags and flattened maps would write twice.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::Names;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Data, Field, Fields, Service, Tagging, Type, TypeId, TypeKind};
 
@@ -22,14 +23,19 @@ impl<'s> Keys<'s> {
         keys
     }
 
+    /// Adds the keys of a type. `in_enum` says whether it is part of an enum's variant, so that its
+    /// fields count as keys of that enum.
     fn add(&mut self, service: &'s Service, ty: &Type, in_enum: bool) {
         let Type::Named(id) = ty.without_option() else {
             self.has_map = true;
             return;
         };
+        if !self.seen.insert(*id) {
+            return;
+        }
+
         let def = service.type_def(*id);
         match &def.kind {
-            _ if !self.seen.insert(*id) => {}
             TypeKind::Struct(fields) => self.add_fields(service, fields, in_enum),
             TypeKind::Newtype(inner, _) => self.add(service, &inner.ty, in_enum),
             TypeKind::Enum(item) if let Tagging::Adjacent { tag, content } = &item.tagging => {
@@ -60,11 +66,11 @@ impl<'s> Keys<'s> {
     }
 }
 
-/// Checks the flattened fields of an object. `names` are its other keys; a tag has no span.
+/// Checks the flattened fields of an object. `names` are its other keys.
 pub(super) fn check_flattened(
     service: &Service,
     fields: &Fields,
-    names: &HashMap<String, Option<Span>>,
+    names: &Names,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     let mut earlier: Vec<(&Field, Keys<'_>)> = Vec::new();
@@ -75,11 +81,11 @@ pub(super) fn check_flattened(
                 diagnostics.push(super::duplicate(name, *span, *first).tolerated());
             }
         }
-        for (other, its) in &earlier {
-            let shared = keys.of_enums.keys().any(|name| its.of_enums.contains_key(name));
+        for (other, other_keys) in &earlier {
+            let shared = keys.of_enums.keys().any(|name| other_keys.of_enums.contains_key(name));
             // A flattened map that isn't last is an error elsewhere.
             let is_captured = matches!(other.ty.ty, Type::Named(_))
-                && (its.has_map || (keys.has_map && leaves_keys(service, &other.ty.ty)));
+                && (other_keys.has_map || (keys.has_map && leaves_keys(service, &other.ty.ty)));
             // Not an error, because such a type can be deserialized.
             if shared || is_captured {
                 let message = format!(
@@ -96,17 +102,20 @@ pub(super) fn check_flattened(
 
 /// Checks that no enum inside the value of an internally tagged variant has the tag as a key.
 pub(super) fn check_tagged(service: &Service, ty: &Type, tag: &str) -> Option<Diagnostic> {
-    // The parser reports an enum that has this tag itself.
     if let Type::Named(id) = ty
         && let TypeKind::Enum(item) = &service.type_def(*id).kind
-        && !matches!(&item.tagging, Tagging::Internal { tag: own } if own != tag)
     {
-        return None;
+        // The parser reports an enum that has this tag itself.
+        let has_other_tag =
+            matches!(&item.tagging, Tagging::Internal { tag: inner_tag } if inner_tag != tag);
+        if !has_other_tag {
+            return None;
+        }
     }
-    Keys::of(service, ty)
-        .of_enums
-        .get(tag)
-        .map(|span| super::duplicate(tag, *span, None).tolerated())
+
+    let keys = Keys::of(service, ty);
+    let span = *keys.of_enums.get(tag)?;
+    Some(super::duplicate(tag, span, None).tolerated())
 }
 
 /// Whether serde leaves the keys of a flattened type for the flattened fields after it.

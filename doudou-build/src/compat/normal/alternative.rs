@@ -22,16 +22,25 @@ pub(in crate::compat) enum Unknown<'a> {
     Like(Vec<Node<'a>>),
 }
 
+/// The locations of a variant of a union.
+#[derive(Debug, Clone)]
+pub(in crate::compat) struct VariantLocation {
+    /// The entry in the `oneOf` or `anyOf`.
+    pub(in crate::compat) listed_at: Pointer,
+    /// The schema that this entry is, or refers to.
+    pub(in crate::compat) declared_at: Pointer,
+}
+
 /// A schema with its references resolved and its `allOf` merged.
 #[derive(Debug, Clone, Default)]
 pub(in crate::compat) struct Alternative<'a> {
-    /// For a variant, its location in the union and that of its declaration.
-    pub(in crate::compat) variant: Option<(Pointer, Pointer)>,
+    /// `None` unless a union lists this alternative.
+    pub(in crate::compat) variant: Option<VariantLocation>,
     pub(in crate::compat) types: Types,
     /// Enum values except `null`, keyed by their text.
     pub(in crate::compat) values: Option<BTreeMap<String, Value>>,
     pub(in crate::compat) limits: Limits,
-    pub(in crate::compat) steps: Option<Number>,
+    pub(in crate::compat) multiple_of: Option<Number>,
     /// The patterns as written, by their canonical spelling.
     pub(in crate::compat) patterns: BTreeMap<String, &'a str>,
     pub(in crate::compat) formats: BTreeSet<&'a str>,
@@ -69,6 +78,7 @@ impl Alternative<'_> {
         let Some(values) = &mut self.values else { return };
         values.retain(|_, value| !self.types.lacks(json_type(value)) && self.limits.allow(value));
         self.types = values.values().map(json_type).fold(Types::NONE, Types::or);
+        // An enum of `true` and `false` is a plain boolean.
         if self.types == Types::BOOLEAN && values.len() == 2 {
             self.values = None;
         }
@@ -91,8 +101,8 @@ impl Alternative<'_> {
     /// Splits an alternative with a list of types into one alternative for each type.
     pub(in crate::compat) fn by_type(self: &Rc<Self>) -> Vec<Rc<Self>> {
         let all = [Types::BOOLEAN, Types::NUMBER, Types::STRING, Types::ARRAY, Types::OBJECT];
-        let own = all.into_iter().filter(|types| self.types.has(*types));
-        if self.types == Types::ALL || own.clone().count() == 1 {
+        let allowed = all.into_iter().filter(|types| self.types.has(*types));
+        if self.types == Types::ALL || allowed.clone().count() == 1 {
             return vec![Rc::clone(self)];
         }
         let narrowed = |types| {
@@ -100,7 +110,7 @@ impl Alternative<'_> {
             alternative.settle_values();
             Rc::new(alternative)
         };
-        own.map(narrowed).collect()
+        allowed.map(narrowed).collect()
     }
 }
 

@@ -53,6 +53,7 @@ impl<'a> Flattening<'a> {
         }
     }
 
+    /// Returns the alternative, with one spelling for constraints that can be written in several.
     pub(super) fn finish(self) -> Alternative<'a> {
         let mut alternative = self.alternative;
         // An object that must be `{}` is one without fields.
@@ -86,22 +87,27 @@ impl<'a> Flattening<'a> {
 
     /// Merges the keywords of one node. Returns the other schemas that it includes.
     fn add(&mut self, document: &Document<'a>, node: &Node<'a>, nullable: bool) -> Vec<Node<'a>> {
-        let mut parts: Vec<_> = exact(node).into_iter().collect();
-        if !parts.is_empty() {
-            return parts;
+        if let Some(original) = exact(node) {
+            return vec![original];
         }
+
+        let mut parts = Vec::new();
         if let Some(reference) = node.text("$ref") {
             match document.find(reference) {
-                Some(found) => parts.push(found),
+                Some(target) => parts.push(target),
                 None => self.alternative.keywords.extend([("$ref", reference.into())]),
             }
+            // OpenAPI 3.0 ignores the keywords next to `$ref`.
             if !document.lists_types {
                 return parts;
             }
         }
+        // A union that had too many combinations to expand is compared as its bare list.
         if node.value.is_array() {
             parts.extend(self.add_union(node, node, nullable));
         }
+
+        // The schema `false` allows no value.
         let mut forbids_null = node.value == false;
         if forbids_null {
             self.alternative.types = Types::NONE;
@@ -134,7 +140,9 @@ impl<'a> Flattening<'a> {
                 "description" if value.as_str().is_some_and(formats::describes_alphanumeric) => {
                     alternative.patterns.extend([(pattern::key(ALPHANUMERIC), ALPHANUMERIC)]);
                 }
-                "multipleOf" => alternative.steps = Number::of(value).or(alternative.steps),
+                "multipleOf" => {
+                    alternative.multiple_of = Number::of(value).or(alternative.multiple_of);
+                }
                 "uniqueItems" => alternative.unique |= value == true,
                 "items" if !value.is_array() => alternative.items.push(child()),
                 "items" | "prefixItems" | "x-prefixItems" => {
@@ -144,20 +152,17 @@ impl<'a> Flattening<'a> {
                 "required" => alternative.required.extend(listed.iter().filter_map(Value::as_str)),
                 "additionalProperties" | "unevaluatedProperties" => self.add_unknown(child()),
                 "propertyNames" => alternative.keys.push(child()),
-                other
-                    if matches!(other.get(..3), Some("min" | "max" | "exc"))
-                        && !other.ends_with("Contains") =>
-                {
-                    alternative.limits.add(node);
-                }
+                other if is_bound(other) => alternative.limits.add(node),
                 other if keywords::OPAQUE.contains(&other) => {
                     alternative.keywords.entry(other).or_insert_with(|| keywords::canonical(value));
                 }
                 _ => {}
             }
         }
+
         for format in formats::of(node) {
-            if !self.alternative.limits.add_format(format) {
+            let is_integer_range = self.alternative.limits.add_format(format);
+            if !is_integer_range {
                 self.alternative.formats.insert(format);
             }
         }
@@ -177,6 +182,7 @@ impl<'a> Flattening<'a> {
             variants.pop();
         }
         match variants.len() {
+            // The list has only variants for `null`.
             0 if list.items().next().is_some() => self.alternative.types = Types::NONE,
             0 => {}
             _ if let Some(values) = constants(&variants) => {
@@ -222,20 +228,30 @@ impl<'a> Flattening<'a> {
     }
 }
 
-/// Returns the values of variants that do nothing but list and describe them.
+/// Whether a keyword is a bound, such as `minLength` or `exclusiveMaximum`. `minContains` and
+/// `maxContains` are compared only for equality.
+fn is_bound(keyword: &str) -> bool {
+    matches!(keyword.get(..3), Some("min" | "max" | "exc")) && !keyword.ends_with("Contains")
+}
+
+/// Returns the values of variants that do nothing but list and describe them. Returns `None` if any
+/// variant has another constraint, or lists no value.
 fn constants(variants: &[Node<'_>]) -> Option<Vec<Value>> {
     let mut values = Vec::new();
     for variant in variants {
-        let count = values.len();
+        let mut listed: Vec<Value> = Vec::new();
         for (keyword, value) in variant.value.as_object()? {
             match &**keyword {
-                "const" if values.len() == count => values.push(value.clone()),
-                "enum" if values.len() == count => values.extend_from_slice(value.as_array()?),
+                "const" if listed.is_empty() => listed.push(value.clone()),
+                "enum" if listed.is_empty() => listed.extend_from_slice(value.as_array()?),
                 "type" | "title" | "description" if value.is_string() => {}
                 _ => return None,
             }
         }
-        values.get(count)?;
+        if listed.is_empty() {
+            return None;
+        }
+        values.append(&mut listed);
     }
     Some(values)
 }

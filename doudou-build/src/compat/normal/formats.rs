@@ -18,12 +18,22 @@ pub(in crate::compat) fn is_standard_format(format: &str) -> bool {
 /// Lists the formats of a schema by their usual names.
 pub(super) fn of<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
     let is_raw = node.text("contentMediaType") == Some("application/octet-stream");
-    let encoding = node.text("contentEncoding").or(is_raw.then_some("binary"));
+    let encoding = match node.text("contentEncoding") {
+        None if is_raw => Some("binary"),
+        declared => declared,
+    };
     let is_unsigned = node.text("x-go-type") == Some("uint64");
     encoding.into_iter().chain(node.text("format")).map(move |format| match format {
         "int64" if is_unsigned => "uint64",
-        _ => FORMAT_ALIASES.iter().find(|alias| alias.0 == format).map_or(format, |alias| alias.1),
+        _ => usual_name(format),
     })
+}
+
+fn usual_name(format: &str) -> &str {
+    match FORMAT_ALIASES.iter().find(|(alias, _)| *alias == format) {
+        Some(&(_, usual)) => usual,
+        None => format,
+    }
 }
 
 /// Whether a description states garde's `alphanumeric`, in the words of any doudou version.

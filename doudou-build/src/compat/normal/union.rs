@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::alternative::{Alternative, Unknown, value_text};
+use super::alternative::{Alternative, Unknown, VariantLocation, value_text};
 use super::flatten::{Flattening, common_constraints};
 use super::types::Types;
 use super::wrappers::unwrap;
@@ -47,43 +47,78 @@ impl<'a> Union<'a> {
     /// Narrows an alternative to one variant.
     fn choose(&self, document: &Document<'a>, variant: &Node<'a>, chosen: &mut Flattening<'a>) {
         chosen.merge(document, variant, self.nullable);
-        let declaration = unwrap(document, variant).node.at;
-        chosen.alternative.variant = Some((variant.at.clone(), declaration));
+        let declared_at = unwrap(document, variant).node.at;
+        chosen.alternative.variant =
+            Some(VariantLocation { listed_at: variant.at.clone(), declared_at });
+
         let Some(field) = self.discriminator else { return };
-        let own = common_constraints(
-            document,
-            chosen.alternative.fields.get(field).map_or(&[], Vec::as_slice),
-        );
-        // Without a mapping, the name of the schema is the value.
-        let name = variant.text("$ref").and_then(|target| target.rsplit('/').next());
-        // A mapping may also reach the schema through another reference.
-        let place = |node| Some(document.resolve(node)?.at);
-        let by_target = || {
-            let own = place(variant.clone())?;
-            let is_own = |target: &str| {
-                document.find(target).and_then(place).is_some_and(|pointer| pointer == own)
-            };
-            self.mapping.iter().find(|entry| is_own(entry.0))
-        };
-        let by_name = self.mapping.iter().filter(|entry| entry.0.rsplit('/').next() == name);
-        let mut mapped: Vec<_> = by_name.flat_map(|entry| entry.1).copied().collect();
-        if mapped.is_empty() {
-            mapped = by_target()
-                .map_or_else(|| name.into_iter().collect::<Vec<_>>(), |entry| entry.1.clone());
-        }
-        let values = mapped.iter();
-        let mut values: Vec<Value> = values.map(|value| (*value).into()).collect();
-        if let Some(own) = own.values {
-            values.retain(|value| own.contains_key(&value_text(value)));
-            if values.is_empty() {
-                values.extend(own.into_values());
-            }
-        } else if !own.types.has(Types::STRING) || own.keywords.contains_key("not") {
-            return;
-        }
+        let field_schemas = chosen.alternative.fields.get(field).map_or(&[][..], Vec::as_slice);
+        let values = self.tag_values(document, variant, field_schemas);
         if !values.is_empty() {
             chosen.alternative.tags.insert(field, values);
         }
+    }
+
+    /// Returns the values of the discriminator that select a variant. `field_schemas` describe the
+    /// discriminator's field in that variant, and take precedence over the mapping.
+    fn tag_values(
+        &self,
+        document: &Document<'a>,
+        variant: &Node<'a>,
+        field_schemas: &[Node<'a>],
+    ) -> Vec<Value> {
+        let field = common_constraints(document, field_schemas);
+        let mapped = self.mapped_values(document, variant);
+        let mut values: Vec<Value> = mapped.into_iter().map(Value::from).collect();
+        if let Some(allowed) = field.values {
+            values.retain(|value| allowed.contains_key(&value_text(value)));
+            if values.is_empty() {
+                values.extend(allowed.into_values());
+            }
+        } else if !field.types.has(Types::STRING) || field.keywords.contains_key("not") {
+            return Vec::new();
+        }
+        values
+    }
+
+    /// Returns the values that the discriminator's mapping assigns to a variant.
+    fn mapped_values(&self, document: &Document<'a>, variant: &Node<'a>) -> Vec<&'a str> {
+        let name = variant.text("$ref").and_then(|target| target.rsplit('/').next());
+        let mut by_name: Vec<&'a str> = Vec::new();
+        for (target, values) in &self.mapping {
+            if target.rsplit('/').next() == name {
+                by_name.extend_from_slice(values);
+            }
+        }
+        if !by_name.is_empty() {
+            return by_name;
+        }
+
+        // A mapping may also reach the schema through another reference.
+        if let Some(declaration) = document.resolve(variant.clone()) {
+            for (target, values) in &self.mapping {
+                let resolved = document.find(target).and_then(|node| document.resolve(node));
+                if resolved.is_some_and(|node| node.at == declaration.at) {
+                    return values.clone();
+                }
+            }
+        }
+
+        // Without a mapping, the name of the schema is the value.
+        name.into_iter().collect()
+    }
+
+    /// Returns the variants that an alternative can still be narrowed to.
+    fn possible_variants(&self, document: &Document<'a>, merged: &Flattening<'a>) -> &[Node<'a>] {
+        // A subtype may include its base type, which lists all subtypes. Only that subtype applies.
+        let is_merged =
+            |variant: &&Node<'a>| merged.seen.contains(&unwrap(document, variant).node.id());
+        if self.discriminator.is_some()
+            && let Some(subtype) = self.variants.iter().find(is_merged)
+        {
+            return std::slice::from_ref(subtype);
+        }
+        &self.variants
     }
 }
 
@@ -106,12 +141,15 @@ impl<'a> Normal<'a> {
         if !values.is_empty() {
             first.forbids_null |= first.add_values(values);
         }
+
+        // Each round takes one union of an alternative, and queues a copy for each of its variants.
         let mut pending = vec![first];
         let mut alternatives = Vec::new();
         let mut null = false;
         while let Some(mut next) = pending.pop() {
             let counts = next.unions.iter().map(|union| union.variants.len());
-            if counts.len() > 1 && counts.fold(1, usize::saturating_mul) > MAX_COMBINATIONS {
+            let combinations = counts.fold(1, usize::saturating_mul);
+            if next.unions.len() > 1 && combinations > MAX_COMBINATIONS {
                 next.alternative.unions =
                     next.unions.drain(..).map(|union| union.list.clone()).collect();
             }
@@ -120,11 +158,8 @@ impl<'a> Normal<'a> {
                 expand(with_listed_keys(document, next.finish()), &mut alternatives);
                 continue;
             };
-            // A subtype may include its base type, which lists all subtypes.
-            let is_merged =
-                |variant: &&Node<'a>| next.seen.contains(&unwrap(document, variant).node.id());
-            let subtype = union.discriminator.and_then(|_| union.variants.iter().find(is_merged));
-            for variant in subtype.map_or(&*union.variants, std::slice::from_ref).iter().rev() {
+            // `pending` is a stack, so the first variant is pushed last.
+            for variant in union.possible_variants(document, &next).iter().rev() {
                 if document.spend(next.seen.len() + next.alternative.size()) {
                     let mut chosen = next.clone();
                     union.choose(document, variant, &mut chosen);
@@ -163,7 +198,8 @@ fn with_listed_keys<'a>(
     alternative
 }
 
-/// Adds an alternative, or its parts if it is a union without `oneOf`.
+/// Adds an alternative, unless it allows nothing. Two kinds are unions without `oneOf`, and are
+/// added in parts: a closed object that has exactly one of its fields, and the format `ip`.
 fn expand<'a>(mut alternative: Alternative<'a>, alternatives: &mut Vec<Alternative<'a>>) {
     let is_choice =
         matches!(alternative.unknown, Unknown::Closed) && alternative.required.is_empty();
@@ -183,7 +219,8 @@ fn expand<'a>(mut alternative: Alternative<'a>, alternatives: &mut Vec<Alternati
     }
 }
 
-/// Merges the alternatives that list their values into one enum.
+/// Merges the alternatives that list their values into one enum. If there are several, only their
+/// values are kept. The result is never empty.
 fn merge_enums(alternatives: Vec<Alternative<'_>>) -> Vec<Alternative<'_>> {
     let (enums, mut alternatives): (Vec<_>, Vec<_>) =
         alternatives.into_iter().partition(|alternative| alternative.values.is_some());

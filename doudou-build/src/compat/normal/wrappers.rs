@@ -15,8 +15,9 @@ pub(in crate::compat) struct Unwrapped<'a> {
     pub(in crate::compat) default: Option<&'a Value>,
 }
 
+/// Follows the wrappers around a schema, and collects what they add. The outermost `default` wins.
 pub(in crate::compat) fn unwrap<'a>(document: &Document<'a>, node: &Node<'a>) -> Unwrapped<'a> {
-    let mut found = Unwrapped {
+    let mut schema = Unwrapped {
         node: node.clone(),
         null: false,
         read_only: false,
@@ -24,34 +25,42 @@ pub(in crate::compat) fn unwrap<'a>(document: &Document<'a>, node: &Node<'a>) ->
         default: None,
     };
     for _ in 0..LONGEST_CHAIN {
-        found.read_only |= found.node.flag("readOnly");
-        found.write_only |= found.node.flag("writeOnly");
-        found.default = found.default.or(found.node.value.get("default"));
-        let Some(inner) = wrapped(document, &found.node) else { break };
-        found.null |= adds_null(found.node.value);
-        found.node = inner;
+        schema.read_only |= schema.node.flag("readOnly");
+        schema.write_only |= schema.node.flag("writeOnly");
+        schema.default = schema.default.or(schema.node.value.get("default"));
+        let Some(inner) = wrapped(document, &schema.node) else { break };
+        schema.null |= adds_null(schema.node.value);
+        schema.node = inner;
     }
-    found
+    schema
 }
 
+/// Returns the schema that `node` wraps, or `None` if it has constraints of its own.
 fn wrapped<'a>(document: &Document<'a>, node: &Node<'a>) -> Option<Node<'a>> {
-    let members = node.value.as_object().filter(|_| exact(node).is_none())?;
+    if exact(node).is_some() {
+        return None;
+    }
+    let members = node.value.as_object()?;
     let mut constraints = members.keys().filter(|name| !is_annotation(name) && *name != "type");
     let (Some(keyword), None) = (constraints.next(), constraints.next()) else { return None };
     let inner = match &**keyword {
         "$ref" => document.find(node.text("$ref")?)?,
         "allOf" | "anyOf" | "oneOf" => {
             let mut parts = node.items_of(keyword).filter(|part| !is_null_variant(part.value));
-            parts.next().filter(|_| parts.next().is_none())?
+            let (Some(only), None) = (parts.next(), parts.next()) else { return None };
+            only
         }
         _ => return None,
     };
+    let Some(wrapper_type) = members.get("type") else { return Some(inner) };
+
     // OpenAPI 3.0 repeats the type of a nullable reference. A union has its type in the variants.
-    let repeats = |own: &Value| {
-        let target = document.resolve(inner.clone()).map(|target| target.value.get("type"));
-        target.is_some_and(|target| target.map_or(node.flag("nullable"), |target| target == own))
+    let target = document.resolve(inner.clone())?;
+    let repeats_type = match target.value.get("type") {
+        Some(target_type) => target_type == wrapper_type,
+        None => node.flag("nullable"),
     };
-    members.get("type").is_none_or(repeats).then_some(inner)
+    if repeats_type { Some(inner) } else { None }
 }
 
 /// Returns the original of a schema that doudou simplified for client generators.
@@ -79,5 +88,5 @@ pub(in crate::compat) fn is_null(schema: &Value) -> bool {
 /// Whether a member of a union stands for `null`. schemars writes it as `{"nullable": true}`.
 pub(super) fn is_null_variant(schema: &Value) -> bool {
     let mut keywords = schema.as_object().into_iter().flatten();
-    is_null(schema) || schema["nullable"] == true && keywords.all(|(name, _)| is_annotation(name))
+    is_null(schema) || (schema["nullable"] == true && keywords.all(|(name, _)| is_annotation(name)))
 }

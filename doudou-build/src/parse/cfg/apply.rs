@@ -31,12 +31,17 @@ impl Cfg {
     /// value had to be guessed.
     pub(crate) fn apply(&self, item: &mut Item, file: usize) -> Vec<Diagnostic> {
         let mut pass = Pass::new(self, file);
-        if let Some(own) = attributes_of(item).filter(|own| self.for_tables && is_conditional(own))
+        if self.for_tables
+            && let Some(attrs) = attributes_of(item)
+            && is_conditional(attrs)
         {
-            TABLE_DERIVES.into_iter().for_each(|derive| pass.enable_derive(own, derive));
+            for derive in TABLE_DERIVES {
+                pass.enable_derive(attrs, derive);
+            }
         }
+
         pass.is_trait = matches!(item, Item::Trait(_)) && !self.for_tables;
-        pass.marks = matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Trait(_));
+        pass.leaves_marks = matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Trait(_));
         all_attributes(item).into_iter().for_each(|list| pass.expand(list));
         match item {
             Item::Struct(item) => {
@@ -52,11 +57,12 @@ impl Cfg {
             Item::Fn(_) | Item::Impl(_) | Item::Macro(_) => pass.warnings.clear(),
             _ => {}
         }
+
         // utoipa has an attribute `schema` too, with other keys.
-        if (any_attributes(item, is_conditional)
-            || matches!(self.features, Features::Dependency(_)))
-            && let Some(own) = attributes_of(item)
-            && derives(own).filter(|name| name == "Schema" || name == "ToSchema").eq(["ToSchema"])
+        let is_dependency = matches!(self.features, Features::Dependency(_));
+        if (any_attributes(item, is_conditional) || is_dependency)
+            && let Some(attrs) = attributes_of(item)
+            && derives_only_utoipa_schema(attrs)
         {
             for list in all_attributes(item) {
                 list.retain(|attribute| !attribute.path().is_ident("schema"));
@@ -77,8 +83,10 @@ impl Cfg {
         pass.warnings
     }
 
-    /// Returns these options and the further ones that make a condition true, if there are such.
+    /// Returns these options with further ones turned on, so that a false condition becomes true.
+    /// Returns `None` if it is true already, or if that doesn't make it true.
     fn satisfying(&self, condition: &TokenStream) -> Option<Self> {
+        // Treat the features as unknown, so that the evaluation lists them in `missing`.
         let mut cfg = Self { features: Features::Unknown, ..self.clone() };
         let mut missing = Vec::new();
         while !cfg.evaluate_first(condition, &mut missing) && !missing.is_empty() {
@@ -86,7 +94,7 @@ impl Cfg {
         }
         cfg.features = self.features.clone();
         let holds = |cfg: &Self| cfg.evaluate_first(condition, &mut Vec::new());
-        (!holds(self) && holds(&cfg)).then_some(cfg)
+        if !holds(self) && holds(&cfg) { Some(cfg) } else { None }
     }
 }
 
@@ -100,7 +108,7 @@ struct Pass<'a> {
     /// Whether the item may be a service, in which any attribute matters.
     is_trait: bool,
     /// Whether a `cfg_attr` that matters leaves a mark.
-    marks: bool,
+    leaves_marks: bool,
     warnings: Vec<Diagnostic>,
 }
 
@@ -111,11 +119,12 @@ impl<'a> Pass<'a> {
             for_attributes: None,
             file,
             is_trait: false,
-            marks: false,
+            leaves_marks: false,
             warnings: Vec::new(),
         }
     }
 
+    /// Evaluates each `cfg` and `cfg_attr` in a list, and rewrites it in place.
     fn expand(&mut self, list: &mut Vec<Attribute>) {
         if has(list, "cfg") || has(list, "cfg_attr") {
             std::mem::take(list).into_iter().for_each(|attribute| self.push(attribute, list));
@@ -125,9 +134,9 @@ impl<'a> Pass<'a> {
     /// Removes the type parameters whose `cfg` is false.
     fn drop_disabled_parameters(&mut self, generics: &mut Generics) {
         for mut parameter in std::mem::take(&mut generics.params) {
-            if let GenericParam::Type(own) = &mut parameter {
-                self.expand(&mut own.attrs);
-                if !hold(&own.attrs) {
+            if let GenericParam::Type(ty) = &mut parameter {
+                self.expand(&mut ty.attrs);
+                if !hold(&ty.attrs) {
                     continue;
                 }
             }
@@ -135,33 +144,50 @@ impl<'a> Pass<'a> {
         }
     }
 
+    /// Rewrites an attribute, and appends the resulting attributes to `out`.
     fn push(&mut self, mut attribute: Attribute, out: &mut Vec<Attribute>) {
         let is_cfg = attribute.path().is_ident("cfg");
         if !is_cfg && !attribute.path().is_ident("cfg_attr") {
-            return out.push(attribute);
+            out.push(attribute);
+            return;
         }
         let span = Span::new(self.file, attribute.span().byte_range());
         let inner = wrapped(&attribute);
         // rustc reports a malformed attribute.
         let Meta::List(list) = &mut attribute.meta else { return };
+
+        let cfg = match &self.for_attributes {
+            Some(for_attributes) if !is_cfg => for_attributes,
+            _ => self.cfg,
+        };
         let mut unknown = Vec::new();
-        let cfg = self.for_attributes.as_ref().filter(|_| !is_cfg).unwrap_or(self.cfg);
         let is_active = cfg.evaluate_first(&list.tokens, &mut unknown);
-        let relevant = if self.cfg.for_tables { TABLE_WORDS } else { WIRE_WORDS };
-        if is_cfg || self.is_trait || mentions(&inner, relevant) {
-            unknown.iter().for_each(|option| self.warn(option, span));
-            list.tokens = if is_cfg {
-                is_active.to_token_stream()
-            } else if unknown.is_empty() && !words(&list.tokens).contains("test") {
-                quote!(certain)
-            } else {
-                quote!(uncertain)
-            };
-            out.extend((is_cfg || self.marks).then_some(attribute));
+
+        let relevant_words = if self.cfg.for_tables { TABLE_WORDS } else { WIRE_WORDS };
+        let matters = is_cfg || self.is_trait || mentions(&inner, relevant_words);
+        if matters {
+            for option in &unknown {
+                self.warn(option, span);
+            }
+            if is_cfg {
+                list.tokens = is_active.to_token_stream();
+                out.push(attribute);
+            } else if self.leaves_marks {
+                // `test` counts as off here, but the crate's tests compile the generated code too.
+                let is_certain = unknown.is_empty() && !words(&list.tokens).contains("test");
+                list.tokens = if is_certain { quote!(certain) } else { quote!(uncertain) };
+                out.push(attribute);
+            }
         }
-        inner.into_iter().filter(|_| is_active).for_each(|attribute| self.push(attribute, out));
+
+        if is_active {
+            for attribute in inner {
+                self.push(attribute, out);
+            }
+        }
     }
 
+    /// Warns that the value of an option had to be guessed.
     fn warn(&mut self, option: &str, span: Span) {
         let message = format!(
             "the generator can't know whether `cfg({option})` is set, and assumes it isn't"
@@ -180,19 +206,22 @@ impl<'a> Pass<'a> {
 
     /// Turns on the features that guard a type's database derive, if they are off. Such a feature
     /// makes a dependency optional, and a table that vanished with it could be pruned.
-    fn enable_derive(&mut self, own: &[Attribute], derive: &str) {
-        let mut active = own.to_vec();
+    fn enable_derive(&mut self, attrs: &[Attribute], derive: &str) {
+        // Expand a copy in a separate pass, whose warnings are discarded.
+        let mut active = attrs.to_vec();
         let for_attributes = self.for_attributes.clone();
         Pass { for_attributes, ..Pass::new(self.cfg, self.file) }.expand(&mut active);
         if !hold(&active) || derives(&active).any(|name| name == derive) {
             return;
         }
+
         let cfg = self.for_attributes.as_ref().unwrap_or(self.cfg);
-        let mut guards = own.iter().filter(|attribute| mentions(&wrapped(attribute), derive));
-        let found = guards.find_map(|guard| {
-            Some((guard, cfg.satisfying(&guard.meta.require_list().ok()?.tokens)?))
+        let mut guards = attrs.iter().filter(|attribute| mentions(&wrapped(attribute), derive));
+        let satisfied = guards.find_map(|guard| {
+            let condition = &guard.meta.require_list().ok()?.tokens;
+            Some((guard, cfg.satisfying(condition)?))
         });
-        let Some((guard, cfg)) = found else { return };
+        let Some((guard, cfg)) = satisfied else { return };
         let span = Span::new(self.file, guard.span().byte_range());
         let help = "enable the feature, or put `#[cfg]` on the whole type";
         self.warnings.push(Diagnostic::warning(COUNTS_AS_TRUE, span, "").with_help(help));
@@ -223,6 +252,12 @@ pub(crate) fn is_uncertain(attributes: &[Attribute]) -> bool {
     marks.any(|mark| words(mark).contains("uncertain"))
 }
 
+/// Whether a type derives utoipa's `ToSchema`, but not our `Schema`.
+fn derives_only_utoipa_schema(attributes: &[Attribute]) -> bool {
+    derives(attributes).filter(|name| name == "Schema" || name == "ToSchema").eq(["ToSchema"])
+}
+
+/// Whether an attribute other than `doc` contains one of the space-separated words in `wanted`.
 fn mentions(attributes: &[Attribute], wanted: &str) -> bool {
     let code = attributes.iter().filter(|attribute| !attribute.path().is_ident("doc"));
     code.flat_map(words).any(|word| wanted.split(' ').any(|wanted| wanted == word))

@@ -60,17 +60,26 @@ impl Cfg {
 
     /// Returns the value of `#[path = "…"]` or of an active `#[cfg_attr(…, path = "…")]`.
     pub(crate) fn path_attribute(&self, attributes: &[Attribute]) -> Option<String> {
-        let mut active = attributes.iter().flat_map(|attribute| match &attribute.meta {
-            Meta::NameValue(pair) => split(&pair.to_token_stream()),
-            Meta::List(list)
-                if list.path.is_ident("cfg_attr")
-                    && self.evaluate_first(&list.tokens, &mut Vec::new()) =>
-            {
-                split(&list.tokens).into_iter().skip(1).collect()
+        for attribute in attributes {
+            let active = match &attribute.meta {
+                Meta::NameValue(pair) => split(&pair.to_token_stream()),
+                Meta::List(list)
+                    if list.path.is_ident("cfg_attr")
+                        && self.evaluate_first(&list.tokens, &mut Vec::new()) =>
+                {
+                    split(&list.tokens).into_iter().skip(1).collect()
+                }
+                _ => continue,
+            };
+            for tokens in active {
+                if let Some((name, Some(path))) = option(&tokens)
+                    && name == "path"
+                {
+                    return Some(path);
+                }
             }
-            _ => Vec::new(),
-        });
-        active.find_map(|tokens| option(&tokens).filter(|(name, _)| name == "path")?.1)
+        }
+        None
     }
 
     /// Evaluates the first predicate of a list. Unknown options count as off and are added to
@@ -91,6 +100,7 @@ impl Cfg {
                 _ => values.all(|value| value),
             };
         }
+
         // rustc reports a malformed predicate.
         let Some((name, value)) = option(predicate) else { return true };
         let text = match (&self.features, &value) {
@@ -99,11 +109,14 @@ impl Cfg {
             }
             _ => spell(&name, value.as_deref()),
         };
-        let known = self.options.get(&text).copied();
-        known.or_else(|| self.reported(&name, value.as_deref())).unwrap_or_else(|| {
-            unknown.push(text);
-            false
-        })
+        if let Some(is_set) = self.options.get(&text) {
+            return *is_set;
+        }
+        if let Some(is_set) = self.reported(&name, value.as_deref()) {
+            return is_set;
+        }
+        unknown.push(text);
+        false
     }
 
     /// Returns the value of an option according to cargo, or `None` if cargo can't know it.
@@ -117,20 +130,24 @@ impl Cfg {
                 Features::Variables => variable("FEATURE", feature).map(|value| value != "0"),
                 Features::Unknown | Features::Dependency(_) => None,
             },
-            _ => match variable("CFG", name) {
-                Some(set) => {
-                    Some(value.is_none_or(|value| set.split(',').any(|member| member == value)))
+            _ => {
+                if let Some(set) = variable("CFG", name) {
+                    let Some(value) = value else { return Some(true) };
+                    return Some(set.split(',').any(|member| member == value));
                 }
-                None if matches!(self.features, Features::Variables) && needs_a_build(name) => None,
-                None => (name.starts_with("target_")
-                    || WELL_KNOWN.split(' ').any(|known| known == name))
-                .then_some(false),
-            },
+                if matches!(self.features, Features::Variables) && needs_a_build(name) {
+                    return None;
+                }
+                let is_well_known =
+                    name.starts_with("target_") || WELL_KNOWN.split(' ').any(|known| known == name);
+                if is_well_known { Some(false) } else { None }
+            }
         }
     }
 }
 
-/// Whether an option depends on the profile, or on more of the target than a machine tells.
+/// Whether only a build knows an option: it depends on the profile, or on another property of the
+/// target than its architecture, family and operating system.
 fn needs_a_build(name: &str) -> bool {
     match name.strip_prefix("target_") {
         Some(key) => !["arch", "family", "os"].contains(&key),

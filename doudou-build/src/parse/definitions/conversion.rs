@@ -11,7 +11,7 @@ use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::{Types, unreadable};
 
 impl Types<'_> {
-    /// Parses such a type. It has the JSON of the other one.
+    /// Parses a type with `from`, `try_from` or `into` as a newtype of the type that they name.
     pub(super) fn read_conversion(
         &mut self,
         module: ModuleId,
@@ -21,7 +21,7 @@ impl Types<'_> {
     ) -> Option<TypeKind> {
         let from = container.from.as_ref().map(|(from, _)| from);
         let ty: syn::Type = from.or(container.into.as_ref())?.parse().ok()?;
-        let only = match (from, &container.into) {
+        let only_direction = match (from, &container.into) {
             (Some(_), Some(into)) if !is_same(&ty, &into.parse().ok()?) => {
                 let name = &self.origins[number.0].name;
                 let cause = "has different types in `from` and `into`";
@@ -32,18 +32,21 @@ impl Types<'_> {
                 return self.refuse(module, into.span(), message, Some(help));
             }
             (Some(_), Some(_)) => None,
+            // The other direction uses serde's derive, which may give the same JSON.
             _ if has_json_of(item, container, &ty, |field| self.is_known_string(module, field)) => {
                 None
             }
             (Some(_), None) => Some(Direction::Request),
             (None, _) => Some(Direction::Response),
         };
+
         let inner = self.read_part(module, &ty)?;
         let def = &mut self.defs[number.0];
-        def.converted_in = only;
+        def.converted_in = only_direction;
         // The fields are not serialized, but their rules still apply to the converted value.
         def.garde.has_rules |= def.validates;
-        if matches!(container.from, Some((_, true))) {
+        let is_try_from = matches!(container.from, Some((_, true)));
+        if is_try_from {
             if !def.docs.is_empty() {
                 def.docs += "\n\n";
             }
@@ -78,18 +81,18 @@ fn has_json_of(
         Item::Struct(item) => {
             let [field] = item.fields.iter().collect::<Vec<_>>()[..] else { return false };
             let is_newtype = field.ident.is_none() || container.transparent;
-            let own = serde::read(&field.attrs, On::Field, &mut Vec::new());
+            let field_serde = serde::read(&field.attrs, On::Field, &mut Vec::new());
             is_newtype
-                && own.custom_format().is_none()
-                && (is_same(&field.ty, other) || is_string && is_text(&field.ty))
+                && field_serde.custom_format().is_none()
+                && (is_same(&field.ty, other) || (is_string && is_text(&field.ty)))
         }
         Item::Enum(item) => {
-            let is_name = |variant: &syn::Variant| {
-                let own = serde::read(&variant.attrs, On::Variant, &mut Vec::new());
-                matches!(variant.fields, Fields::Unit) && !own.untagged
+            let is_written_as_name = |variant: &syn::Variant| {
+                let variant_serde = serde::read(&variant.attrs, On::Variant, &mut Vec::new());
+                matches!(variant.fields, Fields::Unit) && !variant_serde.untagged
             };
-            let has_names = container.tag.is_none() && !container.untagged;
-            is_string && has_names && item.variants.iter().all(is_name)
+            let is_externally_tagged = container.tag.is_none() && !container.untagged;
+            is_string && is_externally_tagged && item.variants.iter().all(is_written_as_name)
         }
         _ => false,
     }

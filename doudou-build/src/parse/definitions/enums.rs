@@ -25,32 +25,37 @@ impl Types<'_> {
         let tagging = tagging(container);
         let mut variants = Vec::new();
         let mut untagged = Vec::new();
-        let found = self.modules.diagnostics.len();
+        let earlier_diagnostics = self.modules.diagnostics.len();
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             let mut variant = variant.clone();
             move_format_to_field(&mut variant);
             let serde = self.read_serde(module, &variant.attrs, On::Variant);
-            let (list, tagging) = if serde.untagged && !container.untagged {
-                (&mut untagged, &Tagging::Untagged)
+            let is_untagged = serde.untagged && !container.untagged;
+            let tagging = if is_untagged { &Tagging::Untagged } else { &tagging };
+            let read = self.read_variant(module, &variant, serde, container, tagging, number);
+            if is_untagged {
+                untagged.extend(read);
             } else {
-                (&mut variants, &tagging)
-            };
-            list.extend(self.read_variant(module, &variant, serde, container, tagging, number));
+                variants.extend(read);
+            }
         }
+
         // All variants were rejected. Do not also report the enum as empty.
-        if variants.is_empty() && untagged.is_empty() && self.modules.diagnostics.len() > found {
+        let has_reported = self.modules.diagnostics.len() > earlier_diagnostics;
+        if variants.is_empty() && untagged.is_empty() && has_reported {
             return None;
         }
-        let closed = container.deny_unknown_fields.is_some();
-        let carries = variants.iter().any(|variant| !matches!(variant.data, Data::None));
+        let has_data = variants.iter().any(|variant| !matches!(variant.data, Data::None));
         if let Some(other) = variants.iter().find(|variant| variant.other)
             && tagging == Tagging::External
-            && carries
+            && has_data
         {
             let message = "`#[serde(other)]` needs a tag when other variants have data";
             let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
             self.report(other.span, message, help);
         }
+
+        let closed = container.deny_unknown_fields.is_some();
         let tagged = Enum::new(tagging, variants, closed, None);
         if untagged.is_empty() {
             return Some(TypeKind::Enum(tagged));
@@ -213,6 +218,7 @@ pub(crate) fn of_variant(
     }
 }
 
+/// Returns a variant's name on the wire. Its `rename` overrides the enum's `rename_all`.
 pub(crate) fn variant_name(
     variant: &syn::Variant,
     serde: &SerdeAttributes,

@@ -81,16 +81,13 @@ impl Types<'_> {
         for (index, field) in fields.iter().filter(|field| cfg::hold(&field.attrs)).enumerate() {
             let serde = self.read_serde(module, &field.attrs, On::Field);
             self.reject_attributes(module, &field.attrs, &["header", "body"]);
-            let omits = serde
-                .skip_serializing
-                .or(serde.skip_deserializing)
-                .or(serde.skip_serializing_if)
-                .or(serde.flatten);
-            if serde.skips()
-                || omits.is_some()
+            let may_be_missing = serde.skip_serializing.is_some()
+                || serde.skip_deserializing.is_some()
+                || serde.skip_serializing_if.is_some()
+                || serde.flatten.is_some()
                 || serde.default.is_some()
-                || container.default.is_some()
-            {
+                || container.default.is_some();
+            if may_be_missing {
                 let help = "remove `default`, `flatten` and `skip`, or give the fields names";
                 return self.refuse(
                     module,
@@ -137,12 +134,15 @@ impl Types<'_> {
         Some(TypeKind::Newtype(inner, rules))
     }
 
-    /// Warns of the `#[default]` of parameters on a field, unless one of the derives may read it.
+    /// Warns of `#[default]` on a field, unless one of the struct's derives may read it. The
+    /// attribute is meant for parameters.
     fn warn_of_defaults(&mut self, module: ModuleId, item: &syn::ItemStruct) {
-        let reads_it =
-            |name: String| name == "Settings" || name != "Default" && name.contains("Default");
+        let may_read_default = |derive: String| {
+            derive == "Settings" || (derive != "Default" && derive.contains("Default"))
+        };
         for attribute in item.fields.iter().flat_map(|field| &field.attrs) {
-            if attribute.path().is_ident("default") && !inspect::derives(&item.attrs).any(reads_it)
+            if attribute.path().is_ident("default")
+                && !inspect::derives(&item.attrs).any(may_read_default)
             {
                 let help = "write `#[serde(default)]`, or `#[serde(default = \"name\")]` with a function that returns the value";
                 self.tolerate(
@@ -166,17 +166,8 @@ impl Types<'_> {
         if self.options.case != Case::LowerCamel || container.rename_all.is_some() {
             return;
         }
-        let drifts = |field: &&&syn::Field| {
-            let name = field.ident.as_ref().map(ident_text).unwrap_or_default();
-            let serde = serde::read(&field.attrs, On::Field, &mut Vec::new());
-            lower_camel(&name) != name
-                && serde.rename.is_none()
-                && serde.flatten.is_none()
-                && !serde.skips()
-        };
-        let Some(ident) = fields.iter().find(drifts).and_then(|field| field.ident.as_ref()) else {
-            return;
-        };
+        let first = fields.iter().find(|field| is_snake_case_on_wire(field));
+        let Some(ident) = first.and_then(|field| field.ident.as_ref()) else { return };
         let span = self.modules.span(module, ident.span());
         let field = SnakeCaseField { name: ident_text(ident), owner: ident_text(&item.ident) };
         self.snake_case.insert(span, field);
@@ -198,6 +189,7 @@ impl Types<'_> {
         }
     }
 
+    /// Parses a named field. Returns `None` after an error, and for a field that isn't in the JSON.
     fn read_field(
         &mut self,
         module: ModuleId,
@@ -216,22 +208,29 @@ impl Types<'_> {
         ty.never_null = schema.never_null.is_some();
         let name = ident_text(ident);
         let span = self.modules.span(module, ident.span());
-        let default = serde.default.as_ref().or(container.default.as_ref());
+
+        let has_default = serde.default.is_some() || container.default.is_some();
         // `as = "Option<…>"` on another type allows `null`, but not a missing key.
         let is_option =
             matches!(ty.ty, Type::Option(_)) && !(ty.is_declared && ty.wrappers.is_empty());
-        let may_be_absent = is_option && (serde.deserializer.is_none() || serde.implied_default);
-        let always =
-            field.attrs.iter().any(|attribute| attribute.path().is_ident("serialize_always"));
-        let skip_none = container
-            .skip_none
-            .filter(|_| is_option && !always && !ty.is_maybe())
-            .map(|_| ident.span());
-        if let Some(at) = serde.skip_serializing_if.or(skip_none)
-            && !may_be_absent
-            && default.is_none()
+        // serde reads a missing key as `None`, unless the field has a deserializer of its own.
+        let absent_is_none = is_option && (serde.deserializer.is_none() || serde.implied_default);
+        let serde_needs_key = !absent_is_none
+            && !has_default
             && serde.skip_deserializing.is_none()
-            && serde.flatten.is_none()
+            && serde.flatten.is_none();
+
+        // `#[skip_serializing_none]` on the type acts like a `skip_serializing_if` on the field.
+        let skips_none = container.skip_none.is_some()
+            && is_option
+            && !inspect::has(&field.attrs, "serialize_always")
+            && !ty.is_maybe();
+        let skip_condition = match serde.skip_serializing_if {
+            None if skips_none => Some(ident.span()),
+            written => written,
+        };
+        if let Some(at) = skip_condition
+            && serde_needs_key
         {
             let message = format!(
                 "`{name}` may be omitted when serialized, but is required when deserialized"
@@ -242,16 +241,14 @@ impl Types<'_> {
             }
             self.tolerate(module, at, message, help);
         }
+
         let presence = Presence {
-            has_default: default.is_some() || serde.implied_default,
-            is_skipped: serde
-                .skip_serializing_if
-                .or(skip_none)
-                .or(serde.skip_serializing)
-                .is_some(),
+            has_default: has_default || serde.implied_default,
+            is_skipped: skip_condition.is_some() || serde.skip_serializing.is_some(),
         };
         self.check_three_states(&ty, &serde, presence);
         self.check_restrictions(module, &ty, &schema, &serde, presence)?;
+
         if let Some(at) = serde.flatten {
             if container.deny_unknown_fields.is_some() {
                 let message = "serde doesn't support `flatten` together with `deny_unknown_fields`";
@@ -268,6 +265,7 @@ impl Types<'_> {
         {
             self.defaults.insert(span, source);
         }
+
         let renamed = container.rename_all.map_or_else(|| name.clone(), |rule| rule.field(&name));
         let rules = self.read_rules(module, &field.attrs, &ty.ty);
         self.check_maybe_rules(&ty, &rules);
@@ -277,19 +275,13 @@ impl Types<'_> {
             docs: inspect::docs(&field.attrs),
             span,
             required: serde.flatten.is_none()
-                && ((!may_be_absent && default.is_none() && serde.skip_deserializing.is_none())
-                    || schema.required.is_some()
-                    || rules.is_required()),
+                && (serde_needs_key || schema.required.is_some() || rules.is_required()),
             write_only: serde.skip_serializing.is_some(),
-            always_written: serde
-                .skip_serializing_if
-                .or(skip_none)
-                .or(serde.skip_serializing)
-                .is_none(),
+            always_written: !presence.is_skipped,
             read_only: serde.skip_deserializing.is_some(),
             deprecated: inspect::is_deprecated(&field.attrs),
             flatten: serde.flatten.is_some(),
-            has_default: default.is_some(),
+            has_default,
             defaults_to_null: is_option && matches!(serde.default, Some(Default::Type)),
             aliases: serde.aliases,
             default: None,
@@ -309,37 +301,47 @@ impl Types<'_> {
         container: &SerdeAttributes,
         ty: &Type,
     ) -> Option<DefaultSource> {
-        match (&serde.default, &container.default) {
-            (Some(Default::Type), _) => Some(DefaultSource::Type(ty.clone())),
-            (Some(Default::Function(function)), _) => {
-                self.function_body(module, function).map(|(module, body)| {
-                    DefaultSource::Expression(ty.clone(), module, Box::new(body))
-                })
+        match &serde.default {
+            Some(Default::Type) => Some(DefaultSource::Type(ty.clone())),
+            Some(Default::Function(function)) => {
+                let (module, body) = self.function_body(module, function)?;
+                Some(DefaultSource::Expression(ty.clone(), module, Box::new(body)))
             }
-            (None, Some(Default::Type))
-                if matches!(self.origins[self.current?.0].default, DefaultImpl::Derived) =>
-            {
-                Some(DefaultSource::Type(ty.clone()))
-            }
-            (None, Some(of_struct)) => {
-                let (module, body) = match of_struct {
-                    Default::Function(function) => self.function_body(module, function)?,
-                    Default::Type => (module, self.associated_body(module, "default")?),
-                };
-                let value = self.field_value(module, body, name)?;
-                // A known `None` or empty collection would change the field in existing `.proto` files.
-                let is_empty = match &value {
-                    syn::Expr::Call(call) => call.args.is_empty(),
-                    syn::Expr::Macro(list) => list.mac.tokens.is_empty(),
-                    _ => matches!(ty, Type::Option(_)),
-                };
-                let is_scalar =
-                    matches!(ty, Type::Bool | Type::Integer(_) | Type::Float(_) | Type::String);
-                (is_scalar || !is_empty)
-                    .then(|| DefaultSource::Expression(ty.clone(), module, Box::new(value)))
-            }
-            (None, None) => None,
+            None => self.container_default_source(module, name, container.default.as_ref()?, ty),
         }
+    }
+
+    /// Returns the source of the value that a struct's `#[serde(default)]` gives the field `name`.
+    fn container_default_source(
+        &mut self,
+        module: ModuleId,
+        name: &str,
+        default: &Default,
+        ty: &Type,
+    ) -> Option<DefaultSource> {
+        let (module, body) = match default {
+            Default::Function(function) => self.function_body(module, function)?,
+            Default::Type => {
+                let owner = self.current?;
+                if self.origins[owner.0].default == DefaultImpl::Derived {
+                    return Some(DefaultSource::Type(ty.clone()));
+                }
+                (module, self.associated_body(module, "default")?)
+            }
+        };
+        let value = self.field_value(module, body, name)?;
+
+        // A known `None` or empty collection would change the field in existing `.proto` files.
+        let is_empty = match &value {
+            syn::Expr::Call(call) => call.args.is_empty(),
+            syn::Expr::Macro(list) => list.mac.tokens.is_empty(),
+            _ => matches!(ty, Type::Option(_)),
+        };
+        let is_scalar = matches!(ty, Type::Bool | Type::Integer(_) | Type::Float(_) | Type::String);
+        if is_empty && !is_scalar {
+            return None;
+        }
+        Some(DefaultSource::Expression(ty.clone(), module, Box::new(value)))
     }
 
     /// Returns the wire type of the only field of a newtype or variant.
@@ -373,28 +375,7 @@ impl Types<'_> {
                     if self.derives_to_schema() { Habit::named("#param").cure } else { help };
                 self.refuse(module, *span, message, Some(help.into()))
             }
-            (_, Some((wire, _))) => {
-                let rust = quote::quote!(#ty).to_string();
-                let mut read = self.read_declared(module, wire, rust, ty.span())?;
-                let own = json_type(ty);
-                let declared = match wire {
-                    Wire::Keywords(declared) => declared.kind.or(Some("any")),
-                    Wire::As(declared) => json_type(declared),
-                };
-                read.changes_type = declared.zip(own).filter(|(a, b)| a != b).map(Into::into);
-                read.only_in = match (serde.serializer, serde.deserializer) {
-                    // A function that keeps the JSON type, such as trimming, needs no counterpart.
-                    _ if own.is_some() && read.changes_type.is_none() && !is_time(ty) => None,
-                    (Some(_), None) => Some(Direction::Response),
-                    (None, Some(_)) => Some(Direction::Request),
-                    _ => None,
-                };
-                read.wrappers = self.optional_layers(module, ty);
-                if !read.wrappers.is_empty() && !matches!(read.ty, Type::Option(_)) {
-                    read.ty = Type::Option(Box::new(read.ty));
-                }
-                self.check_maybe(read, 1)
-            }
+            (_, Some((wire, _))) => self.read_declared_field(module, ty, serde, wire),
             (Some(span), None) => match self.serde_module(module, serde).as_deref() {
                 Some("doudou_rt::base64") => self.read_base64(module, ty),
                 Some("time::serde::rfc3339" | "time::serde::rfc3339::option") => {
@@ -412,6 +393,46 @@ impl Types<'_> {
         }
     }
 
+    /// Returns the wire type of a field whose Rust type is `ty`, and whose JSON `wire` describes.
+    fn read_declared_field(
+        &mut self,
+        module: ModuleId,
+        ty: &syn::Type,
+        serde: &SerdeAttributes,
+        wire: &Wire,
+    ) -> Option<TypeRef> {
+        let rust = quote::quote!(#ty).to_string();
+        let mut read = self.read_declared(module, wire, rust, ty.span())?;
+
+        let serde_type = json_type(ty);
+        let declared_type = match wire {
+            Wire::Keywords(declared) => declared.kind.or(Some("any")),
+            Wire::As(declared) => json_type(declared),
+        };
+        if let (Some(declared_type), Some(serde_type)) = (declared_type, serde_type)
+            && declared_type != serde_type
+        {
+            read.changes_type = Some([declared_type, serde_type]);
+        }
+
+        // A function that keeps the JSON type, such as trimming, needs no counterpart.
+        let keeps_type = serde_type.is_some() && read.changes_type.is_none() && !is_time(ty);
+        if !keeps_type {
+            read.only_in = match (serde.serializer, serde.deserializer) {
+                (Some(_), None) => Some(Direction::Response),
+                (None, Some(_)) => Some(Direction::Request),
+                _ => None,
+            };
+        }
+
+        // An optional field stays optional, even if the declared type is no `Option`.
+        read.wrappers = self.optional_layers(module, ty);
+        if !read.wrappers.is_empty() && !matches!(read.ty, Type::Option(_)) {
+            read.ty = Type::Option(Box::new(read.ty));
+        }
+        self.check_maybe(read, 1)
+    }
+
     /// Returns the full path of the module in `with`, if it is in another crate.
     fn serde_module(&mut self, module: ModuleId, serde: &SerdeAttributes) -> Option<String> {
         let path = serde.with.as_ref()?.split("::").map(|part| part.trim().to_owned());
@@ -420,6 +441,16 @@ impl Types<'_> {
             Resolved::Item(_) => None,
         }
     }
+}
+
+/// Whether serde uses a field's Rust name as a key, and lowerCamel would spell it differently.
+fn is_snake_case_on_wire(field: &syn::Field) -> bool {
+    let name = field.ident.as_ref().map(ident_text).unwrap_or_default();
+    let serde = serde::read(&field.attrs, On::Field, &mut Vec::new());
+    lower_camel(&name) != name
+        && serde.rename.is_none()
+        && serde.flatten.is_none()
+        && !serde.skips()
 }
 
 /// Returns the JSON type that serde uses for a well-known type or an `Option` of one.

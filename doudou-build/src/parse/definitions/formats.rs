@@ -13,7 +13,8 @@ use crate::parse::modules::{ModuleId, Target, segments_of};
 use crate::parse::state::Types;
 
 impl Types<'_> {
-    /// Returns the wire type of such a field that has no `#[schema]`. `span` is that of its format.
+    /// Returns the wire type of a field that has a custom format, but no `#[schema]`. `span` is
+    /// that of the format.
     pub(super) fn read_custom_format(
         &mut self,
         module: ModuleId,
@@ -28,11 +29,11 @@ impl Types<'_> {
         if self.current.is_none() {
             return self.read_field_type(module, &field.ty);
         }
+
         // An adapter may also be a type that `any()` describes, which says nothing about the field.
-        let described = self.options.externs.get(&path);
-        let described =
-            described.filter(|described| !serde.has_adapter || **described != ExternType::any());
-        if let Some(described) = described {
+        if let Some(described) = self.options.externs.get(&path)
+            && (!serde.has_adapter || *described != ExternType::any())
+        {
             let Type::Extern(checked) = self.extern_type(module, span, described, &path)? else {
                 return None;
             };
@@ -85,7 +86,11 @@ impl Types<'_> {
 /// Moves the custom format of a newtype variant to its field, where it has the same effect.
 pub(super) fn move_format_to_field(variant: &mut syn::Variant) {
     let syn::Fields::Unnamed(fields) = &mut variant.fields else { return };
-    let [field] = &mut fields.unnamed.iter_mut().collect::<Vec<_>>()[..] else { return };
+    if fields.unnamed.len() != 1 {
+        return;
+    }
+    let field = &mut fields.unnamed[0];
+
     let is_format = |option: &Vec<TokenTree>| {
         ["with", "serialize_with", "deserialize_with"].contains(&&*option[0].to_string())
     };

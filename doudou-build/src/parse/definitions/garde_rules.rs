@@ -1,7 +1,7 @@
 //! Converts garde's rules to those of the model.
 
 use proc_macro2::TokenStream;
-use serde_json::{Number, Value};
+use serde_json::Value;
 use syn::ext::IdentExt;
 use syn::parse::Parser;
 use syn::spanned::Spanned;
@@ -86,34 +86,10 @@ impl Types<'_> {
                 }
                 _ => {}
             }
-            let span = written.name.span();
-            if ["email", "length", "range", "url"].contains(&&*name)
-                && written.arguments.to_string().contains("message =")
-            {
-                let help = "remove it; a `custom(…)` rule can return a text of your own";
-                self.tolerate(module, span, "garde's rules take no `message`", help);
-            }
-            let tokens: Vec<_> =
-                written.arguments.clone().into_iter().map(|token| token.to_string()).collect();
-            for pair in tokens.windows(2).filter(|pair| pair[1] == "=") {
-                let help = match (&*name, &*pair[0]) {
-                    ("range", "exclusive_min" | "exclusive_max") => {
-                        Habit::named("=exclusive_min").cure
-                    }
-                    ("custom", "function") => Habit::named("=custom").cure,
-                    ("matches", "other") => Habit::named("=must_match").cure,
-                    ("contains" | "pattern", "pattern" | "path") => "write the value without a key",
-                    ("email" | "length" | "range" | "url", "code") => "remove it",
-                    _ => continue,
-                };
-                self.tolerate(
-                    module,
-                    span,
-                    format!("garde's `{name}` takes no `{}`", pair[0]),
-                    help,
-                );
-            }
+
+            self.warn_of_foreign_rule_keys(module, &name, &written);
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
+            let span = written.name.span();
             if !adapted && is_unsatisfiable(&kind) {
                 let message = "no value satisfies this rule: `min` is greater than `max`";
                 self.tolerate(module, span, message, "swap the bounds");
@@ -127,19 +103,47 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of the keys that other validation crates have, such as `message = "…"`.
+    fn warn_of_foreign_rule_keys(&mut self, module: ModuleId, name: &str, written: &RuleSyntax) {
+        let span = written.name.span();
+        if ["email", "length", "range", "url"].contains(&name)
+            && written.arguments.to_string().contains("message =")
+        {
+            let help = "remove it; a `custom(…)` rule can return a text of your own";
+            self.tolerate(module, span, "garde's rules take no `message`", help);
+        }
+
+        let tokens: Vec<_> =
+            written.arguments.clone().into_iter().map(|token| token.to_string()).collect();
+        let keys = tokens.windows(2).filter(|pair| pair[1] == "=").map(|pair| pair[0].as_str());
+        for key in keys {
+            let help = match (name, key) {
+                ("range", "exclusive_min" | "exclusive_max") => Habit::named("=exclusive_min").cure,
+                ("custom", "function") => Habit::named("=custom").cure,
+                ("matches", "other") => Habit::named("=must_match").cure,
+                ("contains" | "pattern", "pattern" | "path") => "write the value without a key",
+                ("email" | "length" | "range" | "url", "code") => "remove it",
+                _ => continue,
+            };
+            self.tolerate(module, span, format!("garde's `{name}` takes no `{key}`"), help);
+        }
+    }
+
     /// Returns the arguments of a rule as text. The runtime's `unique` gets its full path, however
     /// it is imported.
     fn rule_arguments(&mut self, module: ModuleId, arguments: &TokenStream) -> String {
         let text = spell(arguments);
-        let path = text.ends_with("unique").then(|| syn::parse2(arguments.clone()).ok()).flatten();
-        match path.and_then(|path| self.modules.resolve(module, &segments_of(&path))) {
-            Some(Resolved::Extern(full)) if full == ["doudou_rt", "unique"] => {
-                "::doudou_rt::unique".to_owned()
-            }
-            _ => text,
+        if text.ends_with("unique")
+            && let Ok(path) = syn::parse2::<syn::Path>(arguments.clone())
+            && let Some(Resolved::Extern(full)) = self.modules.resolve(module, &segments_of(&path))
+            && full == ["doudou_rt", "unique"]
+        {
+            return "::doudou_rt::unique".to_owned();
         }
+        text
     }
 
+    /// Parses a rule on a value of the type `ty`. Reports an unknown rule and returns `None`.
     fn read_rule(
         &mut self,
         module: ModuleId,
@@ -147,8 +151,7 @@ impl Types<'_> {
         written: &RuleSyntax,
         ty: &Type,
     ) -> Option<RuleKind> {
-        let held = ty.without_option();
-        let text = |this: &mut Self| this.read_text(module, &written.arguments);
+        let arguments = &written.arguments;
         Some(match name {
             "required" => RuleKind::Required,
             "ascii" => RuleKind::Ascii,
@@ -157,14 +160,16 @@ impl Types<'_> {
             "ip" => RuleKind::Format("ip"),
             "ipv4" => RuleKind::Format("ipv4"),
             "ipv6" => RuleKind::Format("ipv6"),
-            "contains" => text(self).map_or(RuleKind::Other, RuleKind::Contains),
-            "prefix" => text(self).map_or(RuleKind::Other, RuleKind::Prefix),
-            "suffix" => text(self).map_or(RuleKind::Other, RuleKind::Suffix),
+            "contains" => {
+                self.read_text(module, arguments).map_or(RuleKind::Other, RuleKind::Contains)
+            }
+            "prefix" => self.read_text(module, arguments).map_or(RuleKind::Other, RuleKind::Prefix),
+            "suffix" => self.read_text(module, arguments).map_or(RuleKind::Other, RuleKind::Suffix),
             "pattern" => self.read_pattern(module, written),
-            "length" => self.read_length_rule(module, written, held),
+            "length" => self.read_length_rule(module, written, ty.without_option()),
             "range" => self.read_range(module, written),
             "inner" => {
-                let parsed = parse_rules.parse2(written.arguments.clone());
+                let parsed = parse_rules.parse2(arguments.clone());
                 let Ok(inner) = parsed else { return Some(RuleKind::Other) };
                 let mut rules = Rules::default();
                 self.add_rules(module, inner, ty.item(), &mut rules);
@@ -174,17 +179,9 @@ impl Types<'_> {
             // No JSON Schema equivalent.
             "custom" | "matches" | "credit_card" | "phone_number" | "if" => RuleKind::Other,
             _ => {
-                let span = written.name.span();
-                let mut finding = Finding::new(span, format!("garde has no rule `{name}`"), "");
-                if let Some(habit) = Habit::of_key(name) {
-                    finding = finding.with_help(habit.cure);
-                } else if let Some(suggestion) = closest(name, RULES) {
-                    finding = finding.with_help(format!("did you mean `{suggestion}`?"));
-                } else {
-                    finding = finding.with_help(format!("the rules are `{}`", RULES.join("`, `")));
-                }
-                self.modules.found(module, finding, Reporter::Build);
-                return None;
+                let message = format!("garde has no rule `{name}`");
+                let help = unknown_rule_help(name);
+                return self.refuse(module, written.name.span(), message, Some(help));
             }
         })
     }
@@ -193,7 +190,6 @@ impl Types<'_> {
         let Some(arguments) = self.read_bounds(module, written, Value::is_u64) else {
             return RuleKind::Other;
         };
-        let is_text = matches!(ty, Type::String);
         let unit = match (arguments.mode.as_deref(), ty) {
             (Some("chars"), _) => LengthUnit::Chars,
             (Some("bytes"), _) => LengthUnit::Other("bytes"),
@@ -203,8 +199,7 @@ impl Types<'_> {
             (_, Type::String) => LengthUnit::Other("bytes"),
             _ => return RuleKind::Other,
         };
-        if is_text && matches!(unit, LengthUnit::Other(_)) {
-            let LengthUnit::Other(counted) = unit else { return RuleKind::Other };
+        if let (Type::String, LengthUnit::Other(counted)) = (ty, unit) {
             let span = self.modules.span(module, written.name.span());
             self.modules.diagnostics.push(
                 Diagnostic::warning(
@@ -215,19 +210,18 @@ impl Types<'_> {
                 .with_help("write `length(chars, …)`: JSON Schema counts characters"),
             );
         }
-        let whole = |value: Option<Value>| value.and_then(|value| value.as_u64());
-        let min = whole(arguments.min);
-        let max = whole(arguments.max);
+        let min = arguments.min.as_ref().and_then(Value::as_u64);
+        let max = arguments.max.as_ref().and_then(Value::as_u64);
         RuleKind::Length { unit, min, max }
     }
 
     fn read_range(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
-        let number = |value: Option<Value>| -> Option<Number> {
-            value.and_then(|value| value.as_number().cloned())
+        let Some(bounds) = self.read_bounds(module, written, Value::is_number) else {
+            return RuleKind::Other;
         };
-        self.read_bounds(module, written, Value::is_number).map_or(RuleKind::Other, |bounds| {
-            RuleKind::Range { min: number(bounds.min), max: number(bounds.max) }
-        })
+        let min = bounds.min.as_ref().and_then(Value::as_number).cloned();
+        let max = bounds.max.as_ref().and_then(Value::as_number).cloned();
+        RuleKind::Range { min, max }
     }
 
     /// Parses `chars, min = 1, max = MAX`. Returns `None` if a bound cannot be evaluated.
@@ -239,8 +233,8 @@ impl Types<'_> {
     ) -> Option<Bounds> {
         let mut bounds = Bounds::default();
         let parsed = parse_bounds.parse2(written.arguments.clone()).ok()?;
-        for (name, value) in parsed {
-            let Some(value) = value else {
+        for (name, expression) in parsed {
+            let Some(expression) = expression else {
                 if !["simple", "bytes", "chars", "graphemes", "utf16"].contains(&&*name) {
                     let help = "write `chars`, `bytes`, `graphemes` or `utf16`, or omit it";
                     self.ignore_argument(module, written, &name, help)?;
@@ -248,7 +242,9 @@ impl Types<'_> {
                 bounds.mode = Some(name);
                 continue;
             };
-            let value = Some(self.constant(module, &value)?).filter(is_bound);
+
+            let constant = self.constant(module, &expression)?;
+            let value = if is_bound(&constant) { Some(constant) } else { None };
             if value.is_none() && ["min", "max", "equal"].contains(&&*name) {
                 let help = "write a number; a length is whole and not negative";
                 self.ignore_argument(module, written, &name, help)?;
@@ -272,8 +268,12 @@ impl Types<'_> {
         name: &str,
         help: &str,
     ) -> Option<()> {
+        if !self.in_signature {
+            return None;
+        }
         let message = format!("`{name}` of this `{}` is invalid and has no effect", rule.name);
-        self.in_signature.then(|| self.tolerate(module, rule.name.span(), message, help))
+        self.tolerate(module, rule.name.span(), message, help);
+        Some(())
     }
 
     fn read_pattern(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
@@ -319,9 +319,21 @@ impl Types<'_> {
 /// The arguments of `length` or `range`.
 #[derive(Default)]
 struct Bounds {
+    /// The argument without a value, such as `chars`.
     mode: Option<String>,
     min: Option<Value>,
     max: Option<Value>,
+}
+
+/// Returns the help for a rule that garde doesn't have.
+fn unknown_rule_help(name: &str) -> String {
+    if let Some(habit) = Habit::of_key(name) {
+        return habit.cure.to_owned();
+    }
+    match closest(name, RULES) {
+        Some(suggestion) => format!("did you mean `{suggestion}`?"),
+        None => format!("the rules are `{}`", RULES.join("`, `")),
+    }
 }
 
 /// Whether a rule's minimum exceeds its maximum.

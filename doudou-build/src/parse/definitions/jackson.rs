@@ -25,7 +25,7 @@ impl Types<'_> {
         let is_one_of = |names: &[&str]| names.iter().any(|name| scalar.is_built_in(name));
         let (fits, wanted) = match format {
             "long_as_string" => {
-                (matches!(scalar, Type::Integer(own) if own.bits <= 64), "an integer")
+                (matches!(scalar, Type::Integer(integer) if integer.bits <= 64), "an integer")
             }
             "decimal" => (is_one_of(&["Decimal", "BigDecimal"]), "a `Decimal` or a `BigDecimal`"),
             _ => (is_one_of(&["DateTime", "NaiveDateTime"]), "a `DateTime` or a `NaiveDateTime`"),
@@ -38,10 +38,10 @@ impl Types<'_> {
         let mut wire = ExternType::schema(&schema.to_string());
         // A decimal is read as it is without the module, so requests keep the checks of its digits.
         let is_decimal = format == "decimal";
-        if let Type::Extern(own) = &*scalar
+        if let Type::Extern(decimal) = &*scalar
             && is_decimal
         {
-            wire = ExternType { name: own.name.clone(), built_in: true, ..wire };
+            wire = ExternType { name: decimal.name.clone(), built_in: true, ..wire };
         }
         *scalar = Type::Extern(wire);
         Some(TypeRef { is_declared: !is_decimal, ..read })

@@ -42,15 +42,7 @@ impl Types<'_> {
                 return self.refuse(module, variant.fields.span(), message, Some(help.into()));
             }
             if let Some((_, expression)) = &variant.discriminant {
-                let fits = |value: &i128| {
-                    serde_json::Number::from_i128(*value)
-                        .is_some_and(|number| repr.contains(&number))
-                };
-                number = self.discriminant(module, expression).filter(fits).or_else(|| {
-                    let message = "the build script can't evaluate this discriminant";
-                    let help = "write the number itself, within the range of `repr`";
-                    self.refuse(module, expression.span(), message, Some(help.into()))
-                })?;
+                number = self.read_discriminant(module, expression, repr)?;
             }
             variants.push(Variant {
                 ident: variant.ident.to_string(),
@@ -67,6 +59,24 @@ impl Types<'_> {
         }
         let tagging = Tagging::External;
         Some(TypeKind::Enum(Enum::new(tagging, variants, false, Some(repr))))
+    }
+
+    /// Returns the value of a discriminant. Reports one that is unknown or doesn't fit `repr`.
+    fn read_discriminant(
+        &mut self,
+        module: ModuleId,
+        expression: &Expr,
+        repr: Integer,
+    ) -> Option<i128> {
+        if let Some(value) = self.discriminant(module, expression)
+            && let Some(number) = serde_json::Number::from_i128(value)
+            && repr.contains(&number)
+        {
+            return Some(value);
+        }
+        let message = "the build script can't evaluate this discriminant";
+        let help = "write the number itself, within the range of `repr`";
+        self.refuse(module, expression.span(), message, Some(help.into()))
     }
 
     /// Evaluates literals, constants and simple arithmetic such as `1 << 4`.

@@ -12,7 +12,7 @@ use crate::parse::inspect::{last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 
-/// Maximum number of aliases around an `Option`. Ends their cycles.
+/// Maximum number of aliases around an `Option`. The limit ends a cycle of aliases.
 const MAX_ALIASES: usize = 8;
 
 const MAYBE: &str = "write `#[serde(default, skip_serializing_if = \"Maybe::is_absent\")]`";
@@ -22,7 +22,7 @@ pub(crate) const PATCH: &str = "write `#[serde(default, with = \"doudou_rt::patc
 /// The serde modules that read `null` as `Some(None)`.
 pub(crate) const PATCH_MODULES: [&str; 2] = ["doudou_rt::patch", "serde_with::rust::double_option"];
 
-/// The rules that garde implements behind a feature, and the runtime therefore not for `Maybe`.
+/// The rules that need a feature of garde. The runtime doesn't implement them for `Maybe`.
 const FEATURE_RULES: [&str; 4] = ["credit_card", "email", "phone_number", "url"];
 
 /// The serde options of a field, combined with those of its container.
@@ -50,7 +50,8 @@ impl Types<'_> {
         self.layers_within(module, ty, &BTreeMap::new(), 0)
     }
 
-    /// Returns the layers of a type inside `depth` aliases. `bound` has those of its type parameters.
+    /// Returns the optional layers of a type inside `depth` aliases. `bound` has the layers of the
+    /// innermost alias's type arguments, by parameter name.
     fn layers_within(
         &mut self,
         module: ModuleId,
@@ -62,19 +63,21 @@ impl Types<'_> {
         if let Some(layers) = path.get_ident().and_then(|name| bound.get(&name.to_string())) {
             return layers.clone();
         }
+
         let segments = segments_of(path);
-        let is_maybe = |found: &Option<Resolved>| matches!(found, Some(Resolved::Extern(full)) if *full == ["doudou_rt", "Maybe"]);
-        let is_direct = depth == 0 && is_maybe(&self.modules.resolve(module, &segments));
-        let found = self.modules.resolve_across(module, &segments);
+        let is_direct =
+            depth == 0 && is_runtime_maybe(self.modules.resolve(module, &segments).as_ref());
+        let resolved = self.modules.resolve_across(module, &segments);
         let arguments = types_of(path);
         if let [inner] = arguments[..]
-            && (is_maybe(&found) || last_name(path) == "Option")
+            && (is_runtime_maybe(resolved.as_ref()) || last_name(path) == "Option")
         {
             // Both have the same schema. Only a `Maybe` that is written out needs its serde options.
             let outer = if is_direct { Wrapper::Maybe } else { Wrapper::Option };
             return [vec![outer], self.layers_within(module, inner, bound, depth)].concat();
         }
-        if let Some(Resolved::Item(id)) = found
+
+        if let Some(Resolved::Item(id)) = resolved
             && let syn::Item::Type(alias) = &*self.modules.item(id)
             && depth < MAX_ALIASES
         {
@@ -86,7 +89,8 @@ impl Types<'_> {
         Vec::new()
     }
 
-    /// Reports a field with three states whose serde options merge two of them.
+    /// Reports a field with three states (absent, `null` and a value) whose serde options merge two
+    /// of them.
     pub(crate) fn check_three_states(
         &mut self,
         ty: &TypeRef,
@@ -99,28 +103,38 @@ impl Types<'_> {
             _ => return,
         };
         if serde.flatten.is_some() {
-            return drop(self.check_maybe(ty.clone(), 0));
+            // A flattened field has no key that could be absent, so this rejects a `Maybe`.
+            self.check_maybe(ty.clone(), 0);
+            return;
         }
+
         let is_read = serde.skip_deserializing.is_none();
-        let is_plain = serde.deserializer.is_none();
-        let message = if is_read && is_plain && !(is_maybe && presence.has_default) {
+        let has_deserializer = serde.deserializer.is_some();
+        let tells_null_from_absent = has_deserializer || (is_maybe && presence.has_default);
+        let message = if is_read && !tells_null_from_absent {
             "`null` and an absent field are read as the same value"
         } else if is_read && !presence.has_default {
             "this field is rejected when it is absent"
         } else if !presence.is_skipped {
             "this field is written even when it is absent"
         } else {
-            if ty.wrappers.get(if is_maybe { 1 } else { 2 }) == Some(&Wrapper::Option) {
+            // The options are right, but a further `Option` inside would be a fourth state.
+            let layers = if is_maybe { 1 } else { 2 };
+            if ty.wrappers.get(layers) == Some(&Wrapper::Option) {
                 let warning =
                     Diagnostic::warning("two values of this field are `null`", ty.span, "");
                 self.modules.diagnostics.push(warning.with_help("remove the innermost `Option`"));
             }
             return;
         };
+
         // The other forms do work, with two states.
-        let is_error = is_maybe || (!is_plain && !ty.is_declared);
-        let new = if is_error { Diagnostic::error } else { Diagnostic::warning };
-        self.modules.diagnostics.push(new(message, ty.span, "").with_help(help));
+        let diagnostic = if is_maybe || (has_deserializer && !ty.is_declared) {
+            Diagnostic::error(message, ty.span, "")
+        } else {
+            Diagnostic::warning(message, ty.span, "")
+        };
+        self.modules.diagnostics.push(diagnostic.with_help(help));
     }
 
     /// Checks that serde writes a field as `nullable = false` and `required` describe it.
@@ -133,10 +147,10 @@ impl Types<'_> {
         presence: Presence,
     ) -> Option<()> {
         let Some(span) = schema.never_null.or(schema.required) else { return Some(()) };
-        let is_option = matches!(ty.ty, Type::Option(_))
+        let is_single_option = matches!(ty.ty, Type::Option(_))
             && !matches!(ty.wrappers[..], [Wrapper::Maybe, ..] | [_, Wrapper::Option, ..]);
         let (message, help) = match (schema.never_null, schema.required) {
-            _ if !is_option || serde.flatten.is_some() => {
+            _ if !is_single_option || serde.flatten.is_some() => {
                 ("this applies only to a single `Option` that isn't flattened", "remove it")
             }
             (Some(_), Some(_)) => {
@@ -163,4 +177,9 @@ impl Types<'_> {
             }
         }
     }
+}
+
+/// Whether a path resolves to `doudou_rt::Maybe`.
+fn is_runtime_maybe(resolved: Option<&Resolved>) -> bool {
+    matches!(resolved, Some(Resolved::Extern(full)) if *full == ["doudou_rt", "Maybe"])
 }

@@ -98,7 +98,8 @@ impl Types<'_> {
                 "put it on the field that is the body",
             ),
         };
-        self.refuse(module, attribute.span(), message, Some(help.into())).unwrap_or(false)
+        self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+        false
     }
 
     /// Returns the attribute with this name, and reports a second one.
@@ -185,36 +186,46 @@ impl Types<'_> {
         let syntax = attribute.map(body::read).transpose()?;
         let ty = self.read_any(module, &field.ty).and_then(|ty| self.check_maybe(ty, 0));
         let Some(ty) = ty else { return Ok(()) };
-        let wrong =
-            |message: &str, help: &str| Err(Finding::over(&field.ty, message, "").with_help(help));
-        reply.format = match (syntax.as_ref().map(|syntax| syntax.kind), BodyFormat::of(&ty.ty)) {
-            (Some("text"), _) if ty.ty == Type::String && ty.wrappers.is_empty() => {
-                BodyFormat::Text
-            }
-            (Some("text"), _) => {
-                return wrong(
-                    "a text body must be a `String`",
-                    "change the type, or remove `text`",
-                );
-            }
-            (Some("bytes"), _) if is_bytes(&ty) && !matches!(ty.ty, Type::Option(_)) => {
-                BodyFormat::Bytes
-            }
-            (Some("bytes"), _) => {
-                return wrong(
-                    "a binary body must be `Vec<u8>` or `Bytes`",
-                    "change the type, or remove `bytes`",
-                );
-            }
-            (_, BodyFormat::Json) => match self.nesting_error(&ty.ty) {
-                Some((message, help)) => return wrong(&message, &help),
-                None => BodyFormat::Json,
-            },
-            (_, format) => format,
-        };
+
+        let kind = syntax.as_ref().map(|syntax| syntax.kind);
+        reply.format = self.reply_body_format(field, kind, &ty)?;
         reply.declared_types = syntax.map(|syntax| syntax.media_types).unwrap_or_default();
         reply.body = Some(self.plain_field(module, field, ident, ty));
         Ok(())
+    }
+
+    /// Returns the format of a body field, or an error if its type doesn't fit that format. `kind`
+    /// comes from its `#[body(…)]`, if it has one.
+    fn reply_body_format(
+        &self,
+        field: &syn::Field,
+        kind: Option<&str>,
+        ty: &TypeRef,
+    ) -> Result<BodyFormat, Finding> {
+        let error =
+            |message: &str, help: &str| Err(Finding::over(&field.ty, message, "").with_help(help));
+        match kind {
+            Some("text") if ty.ty == Type::String && ty.wrappers.is_empty() => Ok(BodyFormat::Text),
+            Some("text") => {
+                error("a text body must be a `String`", "change the type, or remove `text`")
+            }
+            Some("bytes") if is_bytes(ty) && !matches!(ty.ty, Type::Option(_)) => {
+                Ok(BodyFormat::Bytes)
+            }
+            Some("bytes") => error(
+                "a binary body must be `Vec<u8>` or `Bytes`",
+                "change the type, or remove `bytes`",
+            ),
+            _ => {
+                let format = BodyFormat::of(&ty.ty);
+                if format == BodyFormat::Json
+                    && let Some((message, help)) = self.nesting_error(&ty.ty)
+                {
+                    return error(&message, &help);
+                }
+                Ok(format)
+            }
+        }
     }
 
     /// Returns a field without rules, whose name on the wire is `ident`.

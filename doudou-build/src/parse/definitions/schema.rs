@@ -41,8 +41,13 @@ pub(crate) enum Wire {
 impl Types<'_> {
     /// Parses the `#[schema]` attributes of a named field. Returns `None` after reporting an error.
     pub(crate) fn read_schema(&mut self, module: ModuleId, attrs: &[Attribute]) -> Option<Schema> {
-        let own = self.without_utoipa(module, attrs);
-        read(&own).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+        match read(&self.without_utoipa(module, attrs)) {
+            Ok(schema) => Some(schema),
+            Err(finding) => {
+                self.modules.found(module, finding, Reporter::Build);
+                None
+            }
+        }
     }
 
     /// Returns attributes without the options of utoipa's `#[schema]`, and warns of those.
@@ -51,7 +56,7 @@ impl Types<'_> {
         module: ModuleId,
         attrs: &[Attribute],
     ) -> Vec<Attribute> {
-        let mut own = Vec::new();
+        let mut kept = Vec::new();
         for mut attribute in attrs.iter().cloned() {
             let mut options = example::options(&attribute);
             if let Meta::List(list) = &mut attribute.meta
@@ -64,9 +69,9 @@ impl Types<'_> {
                 }
                 list.tokens = quote::quote!(#(#(#options)*),*);
             }
-            own.push(attribute);
+            kept.push(attribute);
         }
-        own
+        kept
     }
 
     /// Whether an option belongs to utoipa's attribute of the same name. Warns if it has no effect.
@@ -79,6 +84,7 @@ impl Types<'_> {
         let is_ours = match &*name {
             "nullable" => value == "false",
             "required" => value != "false",
+            // Our other keys take a string literal, which ends with `#` if it is a raw one.
             name => KEYS.contains(&name) && value.ends_with(['"', '#']),
         };
         let is_foreign =
@@ -94,44 +100,44 @@ impl Types<'_> {
 
     /// Whether the current type derives utoipa's trait.
     pub(super) fn derives_to_schema(&self) -> bool {
-        let item = self.current.map(|id| self.modules.item(self.origins[id.0].item));
-        item.is_some_and(|item| {
-            any_attributes(&item, |attrs| derives(attrs).any(|name| name == "ToSchema"))
-        })
+        let Some(id) = self.current else { return false };
+        let item = self.modules.item(self.origins[id.0].item);
+        any_attributes(&item, |attrs| derives(attrs).any(|name| name == "ToSchema"))
     }
 
     /// Parses the `#[schema]` attributes of a type, and records the name that they give it.
     pub(super) fn read_type_schema(&mut self, id: TypeId, attrs: &[Attribute]) -> Option<Schema> {
         let module = self.origins[id.0].item.0;
-        let mut rest = Vec::new();
-        for mut attribute in attrs.iter().filter(|own| own.path().is_ident("schema")).cloned() {
-            let (names, options): (Vec<_>, Vec<_>) = example::options(&attribute)
+        let schema_attrs = attrs.iter().filter(|attribute| attribute.path().is_ident("schema"));
+        let mut without_renames = Vec::new();
+        for mut attribute in schema_attrs.cloned() {
+            let (renames, others): (Vec<_>, Vec<_>) = example::options(&attribute)
                 .into_iter()
                 .partition(|option| option[0].to_string() == "rename");
-            for option in &names {
-                let value = option.iter().skip(2);
-                let name =
-                    syn::parse2::<LitStr>(quote::quote!(#(#value)*)).map(|name| name.value());
-                let Some(name) = name.ok().filter(|name| {
-                    syn::parse_str::<syn::Ident>(name).is_ok_and(|ident| ident == name)
-                        && !name.contains('#')
-                }) else {
+            if renames.is_empty() {
+                without_renames.push(attribute);
+                continue;
+            }
+
+            for option in &renames {
+                let Some(name) = read_rename(option) else {
+                    let message = "this is no name for a schema";
                     let help = "write it like the name of a type: `rename = \"Account\"`";
-                    return self.refuse(
-                        module,
-                        option[0].span(),
-                        "this is no name for a schema",
-                        Some(help.into()),
-                    );
+                    return self.refuse(module, option[0].span(), message, Some(help.into()));
                 };
                 self.origins[id.0].renamed = Some(name);
             }
-            if let (Meta::List(list), [_, ..]) = (&mut attribute.meta, &names[..]) {
-                list.tokens = quote::quote!(#(#(#options)*),*);
+
+            // Drop an attribute with no other options: an empty one declares any JSON value.
+            if others.is_empty() {
+                continue;
             }
-            rest.extend((names.is_empty() || !options.is_empty()).then_some(attribute));
+            if let Meta::List(list) = &mut attribute.meta {
+                list.tokens = quote::quote!(#(#(#others)*),*);
+            }
+            without_renames.push(attribute);
         }
-        self.read_value_schema(module, &rest)
+        self.read_value_schema(module, &without_renames)
     }
 
     /// Parses the `#[schema]` attributes of a type or unnamed field, which can't be absent.
@@ -163,29 +169,48 @@ impl Types<'_> {
     }
 }
 
+/// Returns the name in the option `rename = "Name"`, if it is an identifier without `r#`.
+fn read_rename(option: &[TokenTree]) -> Option<String> {
+    let value = option.iter().skip(2);
+    let name = syn::parse2::<LitStr>(quote::quote!(#(#value)*)).ok()?.value();
+    let is_identifier = syn::parse_str::<syn::Ident>(&name).is_ok_and(|ident| ident == name);
+    if is_identifier && !name.contains('#') { Some(name) } else { None }
+}
+
+/// Parses the `#[schema]` attributes, or returns their first error.
 fn read(attributes: &[Attribute]) -> Result<Schema, Finding> {
     let mut schema = Schema::default();
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("schema")) {
-        let mut wrong = None;
+        let mut finding = None;
         let mut is_empty = true;
         let parsed = attribute.parse_nested_meta(|meta| {
             is_empty = false;
-            wrong = read_key(&meta, attribute.span(), &mut schema)?;
-            if wrong.is_some() { Err(meta.error("")) } else { Ok(()) }
+            finding = read_key(&meta, attribute.span(), &mut schema)?;
+            // This error only stops the parser. The finding is reported in its place.
+            if finding.is_some() { Err(meta.error("")) } else { Ok(()) }
         });
+        if let Some(finding) = finding {
+            return Err(finding);
+        }
         if parsed.is_err() {
-            return Err(wrong.unwrap_or_else(|| {
-                Finding::over(attribute, "`#[schema]` has an invalid value", "").with_help(
-                    "write `as = \"Vec<String>\"`, `type = \"string\", format = \"date\"`, \
-                     `nullable = false` or `required`",
-                )
-            }));
+            let message = "`#[schema]` has an invalid value";
+            let help = "write `as = \"Vec<String>\"`, `type = \"string\", format = \"date\"`, \
+                        `nullable = false` or `required`";
+            return Err(Finding::over(attribute, message, "").with_help(help));
         }
         if is_empty {
             schema.wire.get_or_insert((Wire::Keywords(ExternType::any()), attribute.span()));
         }
     }
     Ok(schema)
+}
+
+/// Parses the value of a boolean key. A key without a value is `true`.
+fn read_flag(meta: &ParseNestedMeta<'_>) -> syn::Result<bool> {
+    if !meta.input.peek(Token![=]) {
+        return Ok(true);
+    }
+    Ok(meta.value()?.parse::<LitBool>()?.value)
 }
 
 /// Parses one key. Returns a finding if its syntax is valid but its meaning isn't.
@@ -203,12 +228,9 @@ fn read_key(
         let help = "write either `as`, or `type`, `format` and `pattern`";
         wrong(span, "the wire type is declared twice".into(), help.into())
     };
-    let flag = || -> syn::Result<bool> {
-        Ok(!meta.input.peek(Token![=]) || meta.value()?.parse::<LitBool>()?.value)
-    };
     match &*name {
-        "nullable" if !flag()? => schema.never_null = Some(span),
-        "required" if flag()? => schema.required = Some(span),
+        "nullable" if !read_flag(meta)? => schema.never_null = Some(span),
+        "required" if read_flag(meta)? => schema.required = Some(span),
         "nullable" | "required" => {
             let help = "an `Option` is nullable and optional; `nullable = false` or `required` \
                         restricts it";
@@ -226,13 +248,17 @@ fn read_key(
             };
             let text: LitStr = meta.value()?.parse()?;
             let value = text.value();
-            match (&*name, ExternType::KINDS.into_iter().find(|kind| *kind == value)) {
-                ("type", None) => {
-                    let help = format!("expected one of `{}`", ExternType::KINDS.join("`, `"));
-                    return wrong(text.span(), format!("`{value}` isn't a JSON Schema type"), help);
+            match &*name {
+                "type" => {
+                    let Some(kind) = ExternType::KINDS.into_iter().find(|kind| *kind == value)
+                    else {
+                        let message = format!("`{value}` isn't a JSON Schema type");
+                        let help = format!("expected one of `{}`", ExternType::KINDS.join("`, `"));
+                        return wrong(text.span(), message, help);
+                    };
+                    declared.kind = Some(kind);
                 }
-                ("type", kind) => declared.kind = kind,
-                ("format", _) => declared.format = Some(value),
+                "format" => declared.format = Some(value),
                 _ => declared.pattern = Some(value),
             }
         }

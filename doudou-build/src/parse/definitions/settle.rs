@@ -16,6 +16,14 @@ const MAX_FIELDS: usize = 2_000;
 /// Maximum nesting depth of flattened structs.
 const MAX_FLATTEN_DEPTH: usize = 16;
 
+/// The size of a struct together with the structs that are flattened into it.
+#[derive(Clone, Copy)]
+struct FlattenedSize {
+    fields: usize,
+    /// The number of nested `flatten`s; 0 for a struct without any.
+    depth: usize,
+}
+
 impl Types<'_> {
     /// Parses a type in a method signature and all types it contains. Returns `None` after
     /// reporting an error.
@@ -35,12 +43,15 @@ impl Types<'_> {
             return;
         }
         self.settled = self.defs.len();
+
+        // The passes below follow these parts, and would not terminate on a cycle.
         let inlined = graph::of(&self.defs, new.start, inlined_parts);
         for number in graph::cyclic(&inlined).into_iter().map(|at| new.start + at) {
             self.break_newtype_cycle(TypeId(number));
             self.break_flatten_cycle(TypeId(number));
             self.break_untagged_cycle(TypeId(number));
         }
+
         let mut sizes = HashMap::new();
         for number in new.clone() {
             self.limit_flattened(TypeId(number), &mut sizes);
@@ -51,20 +62,27 @@ impl Types<'_> {
         for deferred in std::mem::take(&mut self.deferred) {
             self.check_deferred(&deferred);
         }
-        let unbuffered = std::mem::take(&mut self.unbuffered);
-        let ruled = std::mem::take(&mut self.ruled);
-        self.unbuffered = self.spread(unbuffered, |types, def| {
-            def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
-        });
-        self.ruled = self.spread(ruled, |types, def| {
-            def.garde.has_rules || has_own_rules(def) || types.dives_into_unread(def)
-        });
-        let field_ruled = std::mem::take(&mut self.field_ruled);
-        self.field_ruled =
-            self.spread(field_ruled, |_, def| has_own_rules(def) && !def.garde.is_conditional);
+        self.mark_new_types();
         for number in new {
             self.check_buffered(TypeId(number));
         }
+    }
+
+    /// Extends `unbuffered`, `ruled` and `field_ruled` to the new types.
+    fn mark_new_types(&mut self) {
+        let unbuffered = std::mem::take(&mut self.unbuffered);
+        self.unbuffered = self.spread(unbuffered, |types, def| {
+            def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
+        });
+
+        let ruled = std::mem::take(&mut self.ruled);
+        self.ruled = self.spread(ruled, |types, def| {
+            def.garde.has_rules || has_own_rules(def) || types.dives_into_unread(def)
+        });
+
+        let field_ruled = std::mem::take(&mut self.field_ruled);
+        self.field_ruled =
+            self.spread(field_ruled, |_, def| has_own_rules(def) && !def.garde.is_conditional);
     }
 
     /// Whether a `dive` leads to a type whose rules aren't in the model.
@@ -77,32 +95,29 @@ impl Types<'_> {
             .filter(|part| is_newtype_dive || self.dives.contains(&part.span));
         let fields = def.kind.fields().into_iter().filter(|field| field.rules.dive);
         values.chain(fields.map(|field| &field.ty)).any(|part| {
-            let mut is_read = false;
-            part.ty.each_named(&mut |id| is_read = self.defs[id.0].validates);
-            part.is_declared || !is_read
+            let derives_validate = last_named(&part.ty).is_some_and(|id| self.defs[id.0].validates);
+            part.is_declared || !derives_validate
         })
+    }
+
+    /// Whether a chain of newtypes leads from `start` back to it.
+    fn is_in_newtype_cycle(&self, start: TypeId) -> bool {
+        let mut current = start;
+        // The bound ends cycles that do not include `start`.
+        for _ in 0..self.defs.len() {
+            let TypeKind::Newtype(inner, _) = &self.defs[current.0].kind else { return false };
+            let Some(next) = last_named(&inner.ty) else { return false };
+            if next == start {
+                return true;
+            }
+            current = next;
+        }
+        false
     }
 
     /// Reports a cycle of newtypes and breaks it so that later passes terminate.
     fn break_newtype_cycle(&mut self, start: TypeId) {
-        let inside = |id: TypeId| match &self.defs[id.0].kind {
-            TypeKind::Newtype(inner, _) => {
-                let mut named = None;
-                inner.ty.each_named(&mut |id| named = Some(id));
-                named
-            }
-            _ => None,
-        };
-        let mut at = inside(start);
-        // The bound ends cycles that do not include `start`.
-        for _ in 0..self.defs.len() {
-            match at {
-                Some(id) if id == start => break,
-                Some(id) => at = inside(id),
-                None => return,
-            }
-        }
-        if at != Some(start) {
+        if !self.is_in_newtype_cycle(start) {
             return;
         }
         let TypeDef { name, span, .. } = &self.defs[start.0];
@@ -134,29 +149,18 @@ impl Types<'_> {
 
     /// Reports and breaks a cycle of untagged enums, on which serde would recurse forever.
     fn break_untagged_cycle(&mut self, start: TypeId) {
-        let untagged = |id: TypeId| match &self.defs[id.0].kind {
-            TypeKind::Enum(item) if item.tagging == Tagging::Untagged => Some(item),
-            _ => None,
-        };
-        if untagged(start).is_none() {
+        let TypeKind::Enum(item) = &self.defs[start.0].kind else { return };
+        if item.tagging != Tagging::Untagged {
             return;
         }
         let mut seen = BTreeSet::new();
         let mut next = vec![start];
         while let Some(id) = next.pop() {
-            let tried: Vec<&Type> = match &self.defs[id.0].kind {
-                TypeKind::Newtype(inner, _) => vec![&inner.ty],
-                _ => untagged(id)
-                    .into_iter()
-                    .flat_map(|item| &item.variants)
-                    .filter_map(|variant| match &variant.data {
-                        Data::Value(value) => Some(&value.ty),
-                        Data::None | Data::Fields(_) => None,
-                    })
-                    .collect(),
-            };
-            let tried = tried.into_iter().filter_map(flat_named);
-            next.extend(tried.filter(|inner| seen.insert(**inner)));
+            for inner in untagged_values(&self.defs[id.0].kind).into_iter().filter_map(flat_named) {
+                if seen.insert(*inner) {
+                    next.push(*inner);
+                }
+            }
         }
         if !seen.contains(&start) {
             return;
@@ -172,40 +176,39 @@ impl Types<'_> {
     fn limit_flattened(
         &mut self,
         id: TypeId,
-        sizes: &mut HashMap<TypeId, (usize, usize)>,
-    ) -> (usize, usize) {
+        sizes: &mut HashMap<TypeId, FlattenedSize>,
+    ) -> FlattenedSize {
         if let Some(known) = sizes.get(&id) {
             return *known;
         }
-        let TypeKind::Struct(fields) = &self.defs[id.0].kind else { return (1, 0) };
-        let own = fields.fields.iter().filter(|field| !field.flatten).count();
-        let inner = fields.fields.iter().filter(|field| field.flatten);
-        let inner: Vec<TypeId> =
-            inner.filter_map(|field| flat_named(&field.ty.ty).copied()).collect();
-        let mut size = own;
-        let mut depth = 0;
-        for inner in inner {
-            let (more, deeper) = self.limit_flattened(inner, sizes);
-            size += more;
-            depth = depth.max(deeper + 1);
+        let TypeKind::Struct(fields) = &self.defs[id.0].kind else {
+            return FlattenedSize { fields: 1, depth: 0 };
+        };
+        let plain_fields = fields.fields.iter().filter(|field| !field.flatten).count();
+        let flattened = fields.fields.iter().filter(|field| field.flatten);
+        let flattened: Vec<TypeId> =
+            flattened.filter_map(|field| flat_named(&field.ty.ty).copied()).collect();
+
+        let mut size = FlattenedSize { fields: plain_fields, depth: 0 };
+        for inner in flattened {
+            let inner_size = self.limit_flattened(inner, sizes);
+            size.fields += inner_size.fields;
+            size.depth = size.depth.max(inner_size.depth + 1);
         }
-        if size > MAX_FIELDS || depth > MAX_FLATTEN_DEPTH {
+        if size.fields > MAX_FIELDS || size.depth > MAX_FLATTEN_DEPTH {
             let message = "too many fields or levels are flattened into this struct";
             self.drop_flattened(id, message, "remove `flatten` from some of them");
-            size = own;
-            depth = 0;
+            size = FlattenedSize { fields: plain_fields, depth: 0 };
         }
-        sizes.insert(id, (size, depth));
-        (size, depth)
+        sizes.insert(id, size);
+        size
     }
 
+    /// Removes the flattened fields of a struct, and reports an error at each.
     fn drop_flattened(&mut self, id: TypeId, message: &str, help: &str) {
         let TypeKind::Struct(fields) = &mut self.defs[id.0].kind else { return };
-        let mut spans = Vec::new();
-        fields.fields.retain(|field| {
-            spans.extend(field.flatten.then_some(field.span));
-            !field.flatten
-        });
+        let spans: Vec<Span> =
+            fields.fields.extract_if(.., |field| field.flatten).map(|field| field.span).collect();
         for span in spans {
             self.report(span, message, help);
         }
@@ -231,6 +234,8 @@ impl Types<'_> {
         self.defs[id.0].kind = kind;
     }
 
+    /// Fills in the fields' default values, and makes those optional whose type is a transparent
+    /// wrapper of an `Option`.
     pub(crate) fn finished(&mut self, mut fields: Fields) -> Fields {
         for field in &mut fields.fields {
             if let Some(source) = self.defaults.remove(&field.span) {
@@ -241,8 +246,7 @@ impl Types<'_> {
                 // Other instantiations of a generic type share the field.
                 self.defaults.insert(field.span, source);
             }
-            let is_with = matches!(&field.ty.ty, Type::Extern(_));
-            if !is_with && self.is_transparent_option(&field.ty.ty) && !field.rules.is_required() {
+            if self.is_transparent_option(&field.ty.ty) && !field.rules.is_required() {
                 field.required = false;
             }
         }
@@ -254,8 +258,10 @@ impl Types<'_> {
         let Type::Named(mut id) = *ty else { return false };
         loop {
             let TypeKind::Newtype(inner, _) = &self.defs[id.0].kind else { return false };
+            if !self.origins[id.0].transparent {
+                return false;
+            }
             match &inner.ty {
-                _ if !self.origins[id.0].transparent => return false,
                 Type::Option(_) => return true,
                 Type::Named(next) => id = *next,
                 _ => return false,
@@ -275,7 +281,7 @@ impl Types<'_> {
                 }
             }
             Deferred::Flatten(ty, span) => {
-                if let Some((message, help)) = self.flatten_error(ty, false) {
+                if let Some((message, help)) = self.flatten_error(ty) {
                     self.report(*span, message, help);
                 }
             }
@@ -320,9 +326,12 @@ impl Types<'_> {
     }
 
     /// Returns a message and help if the type cannot be flattened.
-    fn flatten_error(&self, ty: &Type, optional: bool) -> Option<(&'static str, &'static str)> {
+    fn flatten_error(&self, ty: &Type) -> Option<(&'static str, &'static str)> {
+        let (ty, optional) = match ty {
+            Type::Option(inner) => (&**inner, true),
+            ty => (ty, false),
+        };
         let named = match ty {
-            Type::Option(inner) if !optional => return self.flatten_error(inner, true),
             Type::Map(key, _) if !optional && matches!(**key, Type::String) => return None,
             Type::Map(..) if !optional => {
                 return Some((
@@ -361,62 +370,57 @@ impl Types<'_> {
 
     /// Returns a message and help if the type cannot hold an internal tag.
     fn tag_error(&self, ty: &Type, tag: &str) -> Option<(String, &'static str)> {
-        let no_room = || {
+        let not_an_object = || {
             Some((
                 format!("the tag `{tag}` needs a value that is serialized as an object"),
                 "name the value, `Variant { value: … }`, or add `content = \"…\"` to the tag",
             ))
         };
-        let twice = || {
+        let collision = || {
             Some((
                 format!("the tag `{tag}` collides with a field of the same name"),
                 "rename one of them",
             ))
         };
-        match ty {
-            Type::Map(key, _) if matches!(**key, Type::String) => None,
-            Type::Named(id) => match &self.defs[id.0].kind {
-                TypeKind::Struct(fields) => {
-                    if self.has_key(fields, tag) {
-                        twice()
-                    } else {
-                        None
-                    }
-                }
-                TypeKind::Enum(item) => match &item.tagging {
-                    Tagging::Internal { tag: inner } if inner != tag && !item.closed => None,
-                    Tagging::Adjacent { tag: inner, content }
-                        if inner != tag && content != tag && !item.closed =>
-                    {
-                        None
-                    }
-                    Tagging::Internal { .. } | Tagging::Adjacent { .. } => twice(),
-                    _ => no_room(),
-                },
-                TypeKind::Newtype(inner, _) => self.tag_error(&inner.ty, tag),
-                TypeKind::Tuple(_) | TypeKind::Reply(_) => no_room(),
-            },
-            _ => no_room(),
+        let kind = match ty {
+            Type::Map(key, _) if matches!(**key, Type::String) => return None,
+            Type::Named(id) => &self.defs[id.0].kind,
+            _ => return not_an_object(),
+        };
+        match kind {
+            TypeKind::Struct(fields) if self.has_key(fields, tag) => collision(),
+            TypeKind::Struct(_) => None,
+            TypeKind::Enum(item) => {
+                let uses_tag = match &item.tagging {
+                    Tagging::Internal { tag: inner } => inner == tag,
+                    Tagging::Adjacent { tag: inner, content } => inner == tag || content == tag,
+                    _ => return not_an_object(),
+                };
+                if uses_tag || item.closed { collision() } else { None }
+            }
+            TypeKind::Newtype(inner, _) => self.tag_error(&inner.ty, tag),
+            TypeKind::Tuple(_) | TypeKind::Reply(_) => not_an_object(),
         }
     }
 
+    /// Whether a struct has this key in JSON: as its tag, as a field, or in a flattened struct.
     fn has_key(&self, fields: &Fields, key: &str) -> bool {
-        fields.tag.as_ref().is_some_and(|(tag, _)| tag == key)
-            || fields.fields.iter().any(|field| {
-                match (field.ty.ty.without_option(), field.flatten) {
-                    (_, false) => field.wire == key,
-                    (Type::Named(id), true) => match &self.defs[id.0].kind {
-                        TypeKind::Struct(inner) => self.has_key(inner, key),
-                        _ => false,
-                    },
-                    _ => false,
-                }
-            })
+        if fields.tag.as_ref().is_some_and(|(tag, _)| tag == key) {
+            return true;
+        }
+        fields.fields.iter().any(|field| {
+            if !field.flatten {
+                return field.wire == key;
+            }
+            let Some(id) = flat_named(&field.ty.ty) else { return false };
+            matches!(&self.defs[id.0].kind, TypeKind::Struct(inner) if self.has_key(inner, key))
+        })
     }
 
     /// Extends `marks` to the new types. A type is marked if it satisfies `seed` or contains a
     /// marked type.
     fn spread(&self, mut marks: Vec<bool>, seed: impl Fn(&Self, &TypeDef) -> bool) -> Vec<bool> {
+        // The graph has only the new types, so `is_marked` looks up their older parts itself.
         let graph = graph::of(&self.defs, marks.len(), |def| def.kind.parts());
         let is_marked = |at: &usize| {
             let def = &self.defs[marks.len() + at];
@@ -456,7 +460,8 @@ impl Types<'_> {
         }
     }
 
-    fn is_unbuffered(&self, ty: &Type) -> bool {
+    /// Like [`is_unbufferable`](Self::is_unbufferable), but also looks inside declared types.
+    fn contains_unbufferable(&self, ty: &Type) -> bool {
         let mut unbuffered = self.is_unbufferable(ty);
         ty.each_named(&mut |id| unbuffered |= self.unbuffered[id.0]);
         unbuffered
@@ -465,33 +470,12 @@ impl Types<'_> {
     /// Rejects types that serde can't buffer in the places where it buffers values: flattened
     /// fields, and untagged or internally tagged enums.
     fn check_buffered(&mut self, id: TypeId) {
-        let mut wrong = Vec::new();
-        match &self.defs[id.0].kind {
-            TypeKind::Struct(fields) => {
-                let fields = fields.fields.iter().filter(|field| field.flatten);
-                wrong.extend(fields.map(|field| &field.ty));
-            }
-            TypeKind::Enum(item)
-                if matches!(item.tagging, Tagging::Internal { .. } | Tagging::Untagged) =>
-            {
-                for variant in &item.variants {
-                    match &variant.data {
-                        Data::None => {}
-                        Data::Value(value) => wrong.push(value),
-                        Data::Fields(fields) => {
-                            wrong.extend(fields.fields.iter().map(|field| &field.ty));
-                        }
-                    }
-                }
-            }
-            _ => {}
-        }
-        let wrong: Vec<Span> = wrong
+        let spans: Vec<Span> = buffered_parts(&self.defs[id.0].kind)
             .into_iter()
-            .filter(|part| self.is_unbuffered(&part.ty))
+            .filter(|part| self.contains_unbufferable(&part.ty))
             .map(|part| part.span)
             .collect();
-        for span in wrong {
+        for span in spans {
             self.report(
                 span,
                 "serde can't read 128-bit integers, non-string map keys or a `RawValue` in this position",
@@ -507,6 +491,44 @@ fn flat_named(ty: &Type) -> Option<&TypeId> {
         Type::Named(id) => Some(id),
         Type::Option(inner) => flat_named(inner),
         _ => None,
+    }
+}
+
+/// Returns the declared type in a type. If a map has two, it returns that of the values.
+fn last_named(ty: &Type) -> Option<TypeId> {
+    let mut last = None;
+    ty.each_named(&mut |id| last = Some(id));
+    last
+}
+
+/// Lists the types that serde tries on the very same input: that of a newtype's field, or those of
+/// an untagged enum's newtype variants.
+fn untagged_values(kind: &TypeKind) -> Vec<&Type> {
+    match kind {
+        TypeKind::Newtype(inner, _) => vec![&inner.ty],
+        TypeKind::Enum(item) if item.tagging == Tagging::Untagged => {
+            let values = item.variants.iter().filter_map(|variant| match &variant.data {
+                Data::Value(value) => Some(&value.ty),
+                Data::None | Data::Fields(_) => None,
+            });
+            values.collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Lists the parts of a type that serde reads through its internal buffer.
+fn buffered_parts(kind: &TypeKind) -> Vec<&TypeRef> {
+    match kind {
+        TypeKind::Struct(fields) => {
+            fields.fields.iter().filter(|field| field.flatten).map(|field| &field.ty).collect()
+        }
+        TypeKind::Enum(item)
+            if matches!(item.tagging, Tagging::Internal { .. } | Tagging::Untagged) =>
+        {
+            kind.parts()
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -77,8 +77,11 @@ impl Types<'_> {
                 return None;
             }
         };
-        let fields = variant.fields.iter().filter(|field| has(&field.attrs, "status"));
-        let (span, message, help) = match (class, &fields.collect::<Vec<_>>()[..]) {
+
+        // A class needs exactly one field that holds the status. An exact status needs none.
+        let status_fields: Vec<_> =
+            variant.fields.iter().filter(|field| has(&field.attrs, "status")).collect();
+        let (span, message, help) = match (class, &status_fields[..]) {
             (None, []) => return Some(statuses),
             (Some(_), [field]) if is_status_field(field) => return Some(statuses),
             (None, [field, ..]) => (
@@ -97,22 +100,32 @@ impl Types<'_> {
 
     /// Rejects `#[status]` on a type or on the field of a struct, unless another derive may read it.
     pub(crate) fn reject_status(&mut self, module: ModuleId, item: &Item, attrs: &[Attribute]) {
-        let fields = if let Item::Struct(item) = item { Some(&item.fields) } else { None };
-        let all = attrs.iter().chain(fields.into_iter().flatten().flat_map(|field| &field.attrs));
-        for attribute in all.filter(|attribute| attribute.path().is_ident("status")) {
-            let mut derives = attrs.chunks(1).filter(|one| has(one, "derive"));
-            if derives.all(has_only_known_derives) {
-                let help =
-                    "put it on the method, or return an enum with a `#[status]` on each variant";
-                let span = self.modules.span(module, attribute.span());
-                let error = Diagnostic::error("`#[status]` has no meaning here", span, "");
-                let was_allowed = inspect::derives(attrs).any(|name| name == "Problem");
-                self.modules.diagnostics.push(error.with_help(help).tolerated_if(was_allowed));
-            }
+        let mut misplaced: Vec<&Attribute> = attrs.iter().collect();
+        if let Item::Struct(item) = item {
+            misplaced.extend(item.fields.iter().flat_map(|field| &field.attrs));
+        }
+        misplaced.retain(|attribute| attribute.path().is_ident("status"));
+        if misplaced.is_empty() || has_unknown_derive(attrs) {
+            return;
+        }
+
+        let was_allowed = inspect::derives(attrs).any(|name| name == "Problem");
+        let help = "put it on the method, or return an enum with a `#[status]` on each variant";
+        for attribute in misplaced {
+            let span = self.modules.span(module, attribute.span());
+            let error = Diagnostic::error("`#[status]` has no meaning here", span, "");
+            self.modules.diagnostics.push(error.with_help(help).tolerated_if(was_allowed));
         }
     }
 }
 
+/// Whether a type has a derive whose effect is unknown. Its other attributes don't count.
+fn has_unknown_derive(attrs: &[Attribute]) -> bool {
+    let mut derives = attrs.iter().filter(|attribute| attribute.path().is_ident("derive"));
+    derives.any(|derive| !has_only_known_derives(std::slice::from_ref(derive)))
+}
+
+/// Whether a field is a `u16` with a `#[status]` that has no arguments.
 fn is_status_field(field: &syn::Field) -> bool {
     matches!(&field.ty, syn::Type::Path(ty) if ty.path.is_ident("u16"))
         && field

@@ -2,8 +2,15 @@
 
 use crate::diagnostics::Diagnostic;
 use crate::model::types::reachable;
-use crate::model::{Data, Field, Form, Method, Type, TypeId, TypeKind, TypeRef};
+use crate::model::{Data, Fields, Form, Method, Type, TypeDef, TypeId, TypeKind, TypeRef};
 use crate::parse::state::Types;
+
+/// A field, or the value of a variant or newtype.
+struct Part<'a> {
+    /// The name of the field, the variant or the newtype.
+    name: &'a str,
+    ty: &'a TypeRef,
+}
 
 impl Types<'_> {
     /// Whether the type, or a type nested in it, has validation rules.
@@ -35,11 +42,14 @@ impl Types<'_> {
     /// Warns of rules in a package that leaves the runtime's feature `garde` off. Returns whether
     /// they must compile without it, because a released version ignored them all.
     pub(crate) fn check_garde_feature(&mut self, methods: &[Method]) -> bool {
+        if !self.options.omits_garde {
+            return false;
+        }
         let mut params = methods.iter().flat_map(|method| &method.params);
         let first = params
             .clone()
             .find(|param| !param.rules.all.is_empty() || self.has_rules(&param.ty.ty));
-        let Some(first) = first.filter(|_| self.options.omits_garde) else { return false };
+        let Some(first) = first else { return false };
         let message = "no rule is checked without doudou-rt's feature `garde`";
         let help = "run `cargo add doudou-rt --features garde`";
         self.modules.diagnostics.push(Diagnostic::warning(message, first.span, "").with_help(help));
@@ -64,59 +74,72 @@ impl Types<'_> {
 
     /// Reports rules that garde never reaches for lack of `Validate` or `dive`.
     fn check_dives(&mut self, id: TypeId) {
-        if !self.ruled[id.0] || !self.defs[id.0].validates && self.validates_by_hand(id) {
+        if !self.ruled[id.0] {
             return;
         }
+        if !self.defs[id.0].validates {
+            if !self.validates_by_hand(id) {
+                self.report_missing_validate(id);
+            }
+            return;
+        }
+
+        for Part { name, ty } in self.parts_without_dive(&self.defs[id.0]) {
+            if !self.has_rules(&ty.ty) {
+                continue;
+            }
+            let message = format!("the rules of the type of `{name}` are never checked");
+            let error = Diagnostic::error(message, ty.span, "")
+                .with_help("put `#[garde(dive)]` on the field")
+                .tolerated_if(!self.has_field_rules(&ty.ty));
+            self.modules.diagnostics.push(error);
+        }
+    }
+
+    /// Reports a type that has rules, but doesn't implement `Validate`.
+    fn report_missing_validate(&mut self, id: TypeId) {
         let def = &self.defs[id.0];
-        let mut lost = Vec::new();
-        // The enum that has this part is reported.
-        if !def.validates && def.form == Form::PartOfEnum {
-            return;
-        }
-        if !def.validates {
-            let message = format!("the rules of `{}` are never checked", def.name);
-            let help = match def.form {
-                Form::Tuple => {
-                    "write a struct that derives `garde::Validate` in place of the tuple"
-                }
-                _ => {
-                    "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules"
-                }
-            };
-            let error = Diagnostic::error(message, def.span, "").with_help(help);
-            return self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
-        }
-        let look = |field: &Field| {
-            let is_lost = !field.rules.dive && self.has_rules(&field.ty.ty);
-            is_lost.then(|| (field.ty.clone(), field.name.clone()))
+        let help = match def.form {
+            // The enum that has this part is reported.
+            Form::PartOfEnum => return,
+            Form::Tuple => "write a struct that derives `garde::Validate` in place of the tuple",
+            Form::Declared => {
+                "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules"
+            }
         };
+        let message = format!("the rules of `{}` are never checked", def.name);
+        let error = Diagnostic::error(message, def.span, "").with_help(help);
+        self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
+    }
+
+    /// Lists the parts of a type that have no `#[garde(dive)]`, in declaration order.
+    fn parts_without_dive<'a>(&self, def: &'a TypeDef) -> Vec<Part<'a>> {
+        let mut parts = Vec::new();
         match &def.kind {
             TypeKind::Struct(fields) | TypeKind::Tuple(fields) => {
-                lost.extend(fields.fields.iter().filter_map(look));
+                parts.extend(fields_without_dive(fields));
             }
             TypeKind::Enum(item) => {
                 for variant in &item.variants {
                     match &variant.data {
-                        Data::None => {}
-                        Data::Fields(fields) => lost.extend(fields.fields.iter().filter_map(look)),
-                        Data::Value(value) => {
-                            if !self.dives.contains(&value.span) && self.has_rules(&value.ty) {
-                                lost.push((value.clone(), variant.ident.clone()));
-                            }
+                        Data::Fields(fields) => parts.extend(fields_without_dive(fields)),
+                        Data::Value(value) if !self.dives.contains(&value.span) => {
+                            parts.push(Part { name: &variant.ident, ty: value });
                         }
+                        Data::None | Data::Value(_) => {}
                     }
                 }
             }
-            TypeKind::Newtype(inner, rules) if !rules.dive && self.has_rules(&inner.ty) => {
-                lost.push((inner.clone(), def.name.clone()));
+            TypeKind::Newtype(inner, rules) if !rules.dive => {
+                parts.push(Part { name: &def.name, ty: inner });
             }
             TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
         }
-        for (ty, name) in lost {
-            let message = format!("the rules of the type of `{name}` are never checked");
-            let error = Diagnostic::error(message, ty.span, "");
-            let error = error.with_help("put `#[garde(dive)]` on the field");
-            self.modules.diagnostics.push(error.tolerated_if(!self.has_field_rules(&ty.ty)));
-        }
+        parts
     }
+}
+
+fn fields_without_dive(fields: &Fields) -> impl Iterator<Item = Part<'_>> {
+    let fields = fields.fields.iter().filter(|field| !field.rules.dive);
+    fields.map(|field| Part { name: &field.name, ty: &field.ty })
 }

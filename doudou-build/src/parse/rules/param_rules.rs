@@ -49,18 +49,22 @@ impl Types<'_> {
 
     /// Returns the reason why generated code could not apply the rules of a parameter's type.
     pub(crate) fn check_type_rules(&mut self, ty: &TypeRef) -> Option<Diagnostic> {
-        let unreachable = self.unreachable_rules(ty);
-        let unreachable = unreachable
-            .map(|(message, help)| Diagnostic::error(message, ty.span, "").with_help(help));
-        let error = unreachable.or_else(|| self.missing_context(ty))?;
+        let error = match self.unreachable_rules(ty) {
+            Some((message, help)) => Diagnostic::error(message, ty.span, "").with_help(help),
+            None => self.missing_context(ty)?,
+        };
         Some(error.tolerated_if(!self.has_field_rules(&ty.ty)))
     }
 
     /// Reports a type whose rules need a context that the server can't create.
     fn missing_context(&mut self, param: &TypeRef) -> Option<Diagnostic> {
-        let mut ruled = None;
-        param.ty.each_named(&mut |id| ruled = Some(id).filter(|id| self.ruled[id.0]));
-        let id = ruled.filter(|_| self.options.server)?;
+        let mut last_named = None;
+        param.ty.each_named(&mut |id| last_named = Some(id));
+        let id = last_named?;
+        if !self.ruled[id.0] || !self.options.server {
+            return None;
+        }
+
         let ContextWithoutDefault { name: context, is_certain } =
             self.context_without_default(id)?;
         let def = &self.defs[id.0];
@@ -76,6 +80,7 @@ impl Types<'_> {
         Some(Diagnostic::error(message, param.span, "").with_help(help).tolerated_if(!is_enforced))
     }
 
+    /// Returns the error of the first rule that can't be applied. `subject` names the value in it.
     fn check_rules(
         &mut self,
         rules: &[Rule],
@@ -83,32 +88,43 @@ impl Types<'_> {
         ty: &Type,
         wrappers: &[Wrapper],
     ) -> Option<Diagnostic> {
-        rules.iter().find_map(|rule| {
-            let outermost = wrappers.iter().find_map(Wrapper::family);
-            if outermost == Some(Family::Indexed) && ["inner", "length"].contains(&&*rule.name) {
-                let (message, help) = INDEXED;
-                return Some(Diagnostic::error(message, rule.span, "").with_help(help));
-            }
-            if let (RuleKind::Inner(rules), Type::Option(item) | Type::List(item, _)) =
-                (&rule.kind, ty)
-            {
-                let outer = wrappers.iter().take_while(|wrapper| wrapper.is_pointer()).count() + 1;
-                let subject = format!("a value in {subject}");
-                return self.check_rules(rules, &subject, item, wrappers.get(outer..)?);
-            }
-            // Such a pattern compiles, and at worst fails the requests of its own method.
-            if let Some((message, help)) = invalid_pattern(rule) {
-                let error = Diagnostic::error(message, rule.span, "").with_help(help);
-                self.modules.diagnostics.push(error.tolerated());
-            }
-            let (message, help) = self
-                .wrong_type(rule, subject, ty, wrappers)
-                .or_else(|| wrong_arguments(rule, &self.options.dependencies))
-                .or_else(|| self.private_function(rule))
-                .or_else(|| self.missing_function(rule))
-                .or_else(|| wrong_bounds(rule, ty.without_option()))?;
-            Some(Diagnostic::error(message, rule.span, "").with_help(help))
-        })
+        rules.iter().find_map(|rule| self.check_param_rule(rule, subject, ty, wrappers))
+    }
+
+    fn check_param_rule(
+        &mut self,
+        rule: &Rule,
+        subject: &str,
+        ty: &Type,
+        wrappers: &[Wrapper],
+    ) -> Option<Diagnostic> {
+        let outermost = wrappers.iter().find_map(Wrapper::family);
+        if outermost == Some(Family::Indexed) && ["inner", "length"].contains(&&*rule.name) {
+            let (message, help) = INDEXED;
+            return Some(Diagnostic::error(message, rule.span, "").with_help(help));
+        }
+
+        if let (RuleKind::Inner(rules), Type::Option(item) | Type::List(item, _)) = (&rule.kind, ty)
+        {
+            // The item's wrappers follow the pointers and the `Option` or list itself.
+            let pointers = wrappers.iter().take_while(|wrapper| wrapper.is_pointer()).count();
+            let item_wrappers = wrappers.get(pointers + 1..)?;
+            return self.check_rules(rules, &format!("a value in {subject}"), item, item_wrappers);
+        }
+
+        // Such a pattern compiles, and at worst fails the requests of its own method.
+        if let Some((message, help)) = invalid_pattern(rule) {
+            let error = Diagnostic::error(message, rule.span, "").with_help(help);
+            self.modules.diagnostics.push(error.tolerated());
+        }
+
+        let (message, help) = self
+            .wrong_type(rule, subject, ty, wrappers)
+            .or_else(|| wrong_arguments(rule, &self.options.dependencies))
+            .or_else(|| self.private_function(rule))
+            .or_else(|| self.missing_function(rule))
+            .or_else(|| wrong_bounds(rule, ty.without_option()))?;
+        Some(Diagnostic::error(message, rule.span, "").with_help(help))
     }
 
     /// Rejects a `custom` function that certainly doesn't exist.
@@ -136,26 +152,34 @@ impl Types<'_> {
             let (module, file) = self.modules.undeclared(outer)?;
             format!("correct the path: {file} declares no `{module}`")
         };
-        let message = format!("there is no function `{}`", rule.arguments);
-        self.modules.compiles_output().then_some((message, help))
+        if !self.modules.compiles_output() {
+            return None;
+        }
+        Some((format!("there is no function `{}`", rule.arguments), help))
     }
 
     /// Rejects a `custom` function that generated code can't call.
     fn private_function(&mut self, rule: &Rule) -> Option<Mismatch> {
-        let path = syn::parse_str(&rule.arguments).ok().filter(|_| rule.name == "custom")?;
+        if rule.name != "custom" {
+            return None;
+        }
+        let path: syn::Path = syn::parse_str(&rule.arguments).ok()?;
         let root = self.modules.root();
         let (home, item) = self.modules.resolve_value(root, &segments_of(&path))?;
         let Item::Fn(function) = &*item else { return None };
         // Generated code sees private items if it is included in their module or below it.
         let mut items = self.modules.items(home).iter();
         let may_include = items.any(|item| matches!(**item, Item::Macro(_) | Item::Mod(_)));
+        let is_private = matches!(function.vis, Visibility::Inherited);
+        if !is_private || may_include {
+            return None;
+        }
         let name = &function.sig.ident;
-        (matches!(function.vis, Visibility::Inherited) && !may_include).then(|| {
-            let message = format!("`{name}` is private: the generated code can't call it");
-            (message, format!("write `pub fn {name}`"))
-        })
+        let message = format!("`{name}` is private: the generated code can't call it");
+        Some((message, format!("write `pub fn {name}`")))
     }
 
+    /// Rejects a rule that garde doesn't implement for the type of the value.
     fn wrong_type(
         &mut self,
         rule: &Rule,
@@ -170,6 +194,7 @@ impl Types<'_> {
         let (domain, fits) = match name {
             "custom" | "matches" | "if" => return None,
             "required" => ("`Option`s", options > 0),
+            // The caller has handled an `inner` that fits.
             "inner" => ("lists and `Option`s", false),
             "length" => ("strings and lists", has_length(rule, ty, wrappers)),
             "range" => ("numbers", wrappers.is_empty() && is_plain_number(ty)),
@@ -181,6 +206,7 @@ impl Types<'_> {
         if fits || (wrappers.is_empty() && self.may_support(name, ty)) {
             return None;
         }
+
         let arguments = &rule.arguments;
         let written =
             if arguments.is_empty() { name.to_owned() } else { format!("{name}({arguments})") };
@@ -209,8 +235,8 @@ impl Types<'_> {
             }
             _ => "remove the rule, or write `custom(crate::function)`".to_owned(),
         };
-        let found = if is_pointer { "a smart pointer".to_owned() } else { self.describe(ty) };
-        Some((format!("`{name}` is a rule for {domain}, and {subject} is {found}"), help))
+        let actual = if is_pointer { "a smart pointer".to_owned() } else { self.describe(ty) };
+        Some((format!("`{name}` is a rule for {domain}, and {subject} is {actual}"), help))
     }
 
     /// Whether a type may implement the garde trait behind a rule itself.
@@ -258,6 +284,7 @@ impl Types<'_> {
                 let is_supported = match **key {
                     Type::String => true,
                     Type::Named(id) => self.may_implement(id, &["PathComponentKind"]),
+                    // The model has the same type for `usize` and `u64`; only the text differs.
                     _ => param.rust.contains("Map<usize,"),
                 };
                 if !is_supported {
@@ -277,6 +304,7 @@ fn is_plain_number(ty: &Type) -> bool {
     matches!(ty, Type::Float(_)) || matches!(ty, Type::Integer(integer) if !integer.nonzero)
 }
 
+/// Whether garde can measure the type in the unit of a `length` rule.
 fn has_length(rule: &Rule, ty: &Type, wrappers: &[Wrapper]) -> bool {
     let unit = match rule.kind {
         RuleKind::Length { unit, .. } => unit,
@@ -329,8 +357,10 @@ fn wrong_arguments(rule: &Rule, crates: &[String]) -> Option<Mismatch> {
 
 /// Finds common mistakes in a pattern, which would panic at the first request.
 fn invalid_pattern(rule: &Rule) -> Option<Mismatch> {
-    let literal =
-        syn::parse_str::<syn::LitStr>(&rule.arguments).ok().filter(|_| rule.name == "pattern")?;
+    if rule.name != "pattern" {
+        return None;
+    }
+    let literal = syn::parse_str::<syn::LitStr>(&rule.arguments).ok()?;
     let reason = match to_ecma(&literal.value()) {
         Ok(pattern) => check_pattern(&pattern).err()?,
         Err((construct, _)) => match &*construct {
@@ -343,6 +373,7 @@ fn invalid_pattern(rule: &Rule) -> Option<Mismatch> {
     Some((format!("invalid pattern: {reason}"), help.to_owned()))
 }
 
+/// Rejects a bound of `range` that isn't a value of the parameter's type.
 fn wrong_bounds(rule: &Rule, ty: &Type) -> Option<Mismatch> {
     let RuleKind::Range { min, max } = &rule.kind else { return None };
     let is_f32 = |bound: &Number| bound.as_f64().is_some_and(|bound| (bound as f32).is_finite());

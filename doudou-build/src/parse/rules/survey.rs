@@ -8,13 +8,20 @@ use syn::{Attribute, Item, Visibility};
 use crate::diagnostics::Span;
 use crate::model::types::reachable;
 use crate::model::{
-    Method, OpenField, Openings, Rules, Type, TypeId, TypeKind, TypeRef, graph, ident_text,
+    Method, OpenField, Openings, Rules, Type, TypeDef, TypeId, TypeKind, TypeRef, graph, ident_text,
 };
 use crate::parse::attributes::garde;
 use crate::parse::cfg;
 use crate::parse::inspect::has;
 use crate::parse::modules::ItemId;
 use crate::parse::state::Types;
+
+/// The fields of a struct, or of one variant of an enum.
+struct FieldGroup<'a> {
+    /// The path of the variant; `None` for a struct.
+    variant: Option<String>,
+    fields: &'a syn::Fields,
+}
 
 impl Types<'_> {
     /// Sets the openings of the request types that can violate any number of rules. Generated code
@@ -26,40 +33,30 @@ impl Types<'_> {
                 self.defs[id.0].openings = self.openings(service, id);
             }
         }
+
+        // The number of violations is unbounded if a type's `dive`s lead to a collection whose
+        // items are validated, or to a recursive type. All other types lose their openings.
         let graph = graph::of(&self.defs, 0, |def| {
-            let fields = def.openings.iter().flat_map(|openings| &openings.fields);
-            fields.filter(|field| field.rules.dive).map(|field| &field.ty).collect()
+            let dives = open_fields(def).iter().filter(|field| field.rules.dive);
+            dives.map(|field| &field.ty).collect()
         });
-        let has_items = |at: &usize| {
-            let mut fields = self.defs[*at].openings.iter().flat_map(|openings| &openings.fields);
-            fields.any(|field| {
-                matches!(field.ty.ty.without_option(), Type::List(..) | Type::Map(..))
-                    && (field.rules.dive || field.rules.all.iter().any(|rule| rule.name == "inner"))
-            })
-        };
-        let unbounded = (0..graph.len()).filter(has_items).chain(graph::cyclic(&graph));
-        let reached = graph::first_reached(&graph, unbounded);
-        for (def, _) in self.defs.iter_mut().zip(reached).filter(|(_, reached)| reached.is_none()) {
-            def.openings = None;
+        let with_items =
+            (0..graph.len()).filter(|at| open_fields(&self.defs[*at]).iter().any(validates_items));
+        let reached = graph::first_reached(&graph, with_items.chain(graph::cyclic(&graph)));
+        for (def, unbounded) in self.defs.iter_mut().zip(reached) {
+            if unbounded.is_none() {
+                def.openings = None;
+            }
         }
     }
 
+    /// Returns the validated fields of a type that generated code can read, or `None` if it can't
+    /// look into the type at all.
     fn openings(&mut self, service: ItemId, id: TypeId) -> Option<Openings> {
         let origin = self.origins[id.0].item;
         let path = self.modules.reach_like(origin, service)?;
         let item = self.modules.item(origin);
-        let (is_generic, groups) = match &*item {
-            Item::Struct(item) => (!item.generics.params.is_empty(), vec![(None, &item.fields)]),
-            // A pattern can't see through the pointer that may hold a generic enum.
-            Item::Enum(item) if item.generics.params.is_empty() => {
-                let variants =
-                    item.variants.iter().filter(|variant| !is_conditional(&variant.attrs));
-                let variants = variants
-                    .map(|variant| (Some(format!("{path}::{}", variant.ident)), &variant.fields));
-                (false, variants.collect())
-            }
-            _ => return None,
-        };
+        let groups = field_groups(&item, &path)?;
         let is_foreign =
             self.modules.crate_name.is_some() || self.modules.dependency(origin.0).is_some();
         let is_public = |visibility: &Visibility| match visibility {
@@ -67,44 +64,60 @@ impl Types<'_> {
             Visibility::Restricted(scope) => scope.path.is_ident("crate") && !is_foreign,
             Visibility::Inherited => false,
         };
+
         let mut parts = self.parts_with_rules(id);
         let mut fields = Vec::new();
-        for (variant, group) in groups {
-            for (index, field) in group.iter().enumerate() {
+        for group in groups {
+            for (index, field) in group.fields.iter().enumerate() {
                 let span = self.modules.span(origin.0, field.ty.span());
                 let Some((ty, rules)) = parts.remove(&span) else { continue };
-                if (variant.is_some() || is_public(&field.vis))
-                    && (rules.dive || !rules.all.is_empty())
+                // The fields of a variant are as visible as their enum.
+                let is_accessible = group.variant.is_some() || is_public(&field.vis);
+                let is_validated = rules.dive || !rules.all.is_empty();
+                let is_open = is_accessible
+                    && is_validated
                     && !ty.is_declared
                     && !is_conditional(&field.attrs)
                     && garde::is_plain(&field.attrs)
-                    && self.is_visible(service, &ty.ty)
-                {
-                    let member =
-                        field.ident.as_ref().map_or(index.to_string(), ToString::to_string);
-                    let key = (!self.defs[id.0].garde.transparent).then(|| ident_text(&member));
-                    fields.push(OpenField { variant: variant.clone(), member, key, ty, rules });
+                    && self.is_visible(service, &ty.ty);
+                if !is_open {
+                    continue;
                 }
+
+                let member = field.ident.as_ref().map_or(index.to_string(), ToString::to_string);
+                let is_transparent = self.defs[id.0].garde.transparent;
+                let key = if is_transparent { None } else { Some(ident_text(&member)) };
+                fields.push(OpenField { variant: group.variant.clone(), member, key, ty, rules });
             }
         }
-        let is_refutable = matches!(&*item, Item::Enum(item) if item.variants.len() > 1
-            || is_foreign && has(&item.attrs, "non_exhaustive"));
-        Some(Openings { path: (!is_generic).then_some(path), fields, is_refutable })
+
+        let is_refutable = match &*item {
+            Item::Enum(item) => {
+                item.variants.len() > 1 || (is_foreign && has(&item.attrs, "non_exhaustive"))
+            }
+            _ => false,
+        };
+        let is_generic = matches!(&*item, Item::Struct(item) if !item.generics.params.is_empty());
+        let path = if is_generic { None } else { Some(path) };
+        Some(Openings { path, fields, is_refutable })
     }
 
     /// Returns the fields and variant values of a type by the span of their types.
     fn parts_with_rules(&self, id: TypeId) -> BTreeMap<Span, (TypeRef, Rules)> {
         let kind = &self.defs[id.0].kind;
-        let values = kind.parts().into_iter().map(|ty| {
-            let dive = self.dives.contains(&ty.span);
-            match kind {
-                TypeKind::Newtype(_, rules) => (ty.clone(), rules.clone()),
-                _ => (ty.clone(), Rules { dive, ..Rules::default() }),
-            }
-        });
-        let fields = kind.fields().into_iter().map(|field| (field.ty.clone(), field.rules.clone()));
-        // The entry of a named field replaces the one that `parts` gave.
-        values.chain(fields).map(|part| (part.0.span, part)).collect()
+        let mut parts = BTreeMap::new();
+        for ty in kind.parts() {
+            let rules = match kind {
+                TypeKind::Newtype(_, rules) => rules.clone(),
+                _ => Rules { dive: self.dives.contains(&ty.span), ..Rules::default() },
+            };
+            parts.insert(ty.span, (ty.clone(), rules));
+        }
+        // A named field has rules of its own, so its entry replaces the one from above.
+        for field in kind.fields() {
+            parts.insert(field.ty.span, (field.ty.clone(), field.rules.clone()));
+        }
+        parts
     }
 
     /// Whether generated code may hold a value of the type, which rustc forbids for a private one.
@@ -123,6 +136,37 @@ impl Types<'_> {
             Type::Extern(ty) => ty.built_in,
             _ => true,
         }
+    }
+}
+
+fn open_fields(def: &TypeDef) -> &[OpenField] {
+    match &def.openings {
+        Some(openings) => &openings.fields,
+        None => &[],
+    }
+}
+
+/// Whether a field is a list or a map whose items are validated one by one.
+fn validates_items(field: &OpenField) -> bool {
+    matches!(field.ty.ty.without_option(), Type::List(..) | Type::Map(..))
+        && (field.rules.dive || field.rules.all.iter().any(|rule| rule.name == "inner"))
+}
+
+/// Lists the fields of a struct, or those of each unconditional variant of the enum at `path`.
+/// Returns `None` for a generic enum.
+fn field_groups<'a>(item: &'a Item, path: &str) -> Option<Vec<FieldGroup<'a>>> {
+    match item {
+        Item::Struct(item) => Some(vec![FieldGroup { variant: None, fields: &item.fields }]),
+        // A pattern can't see through the pointer that may hold a generic enum.
+        Item::Enum(item) if item.generics.params.is_empty() => {
+            let variants = item.variants.iter().filter(|variant| !is_conditional(&variant.attrs));
+            let groups = variants.map(|variant| FieldGroup {
+                variant: Some(format!("{path}::{}", variant.ident)),
+                fields: &variant.fields,
+            });
+            Some(groups.collect())
+        }
+        _ => None,
     }
 }
 

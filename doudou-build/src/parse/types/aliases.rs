@@ -27,7 +27,9 @@ impl Types<'_> {
         };
         for id in chain {
             self.aliases.remove(&id);
-            self.alias_ends.extend(target.is_some().then_some((id, end)));
+            if target.is_some() {
+                self.alias_ends.insert(id, end);
+            }
         }
         target
     }
@@ -36,17 +38,21 @@ impl Types<'_> {
     fn next_alias(&mut self, id: ItemId) -> Option<ItemId> {
         let item = self.modules.item(id);
         let syn::Type::Path(ty) = &*plain_alias(&item)?.ty else { return None };
-        let path = ty.qself.is_none().then(|| segments_of(&ty.path))?;
+        if ty.qself.is_some() {
+            return None;
+        }
+        let path = segments_of(&ty.path);
         let Resolved::Item(next) = self.modules.resolve(id.0, &path)? else { return None };
         let name = ident_text(&plain_alias(&self.modules.item(next))?.ident);
         let declared = self.modules.path_to(next.0, &name);
         let is_extern = self.options.externs.contains_key(&declared)
             || self.modules.described_as(next).is_some();
         self.seen_paths.insert(declared);
-        (!is_extern).then_some(next)
+        if is_extern { None } else { Some(next) }
     }
 }
 
+/// Returns the item if it is an alias without generic parameters.
 fn plain_alias(item: &Item) -> Option<&syn::ItemType> {
     match item {
         Item::Type(alias) if alias.generics.params.is_empty() => Some(alias),

@@ -1,5 +1,7 @@
 //! Validates the pattern and the schema that a build script gives for an extern type.
 
+use std::str::Chars;
+
 use serde_json::Value;
 
 use crate::model::ExternType;
@@ -12,7 +14,8 @@ pub(crate) fn problem(ty: &ExternType, name: &str) -> Option<(String, &'static s
         );
         return Some((message, "correct `.with_pattern(…)`; OpenAPI uses JavaScript's syntax"));
     }
-    let cause = check_schema(ty.schema.as_deref()?.as_ref().ok()?).err()?;
+    let Some(Ok(schema)) = ty.schema.as_deref() else { return None };
+    let cause = check_schema(schema).err()?;
     let message = format!("the schema that build.rs gives for `{name}` is invalid: {cause}");
     Some((message, "correct `ExternType::schema(…)`"))
 }
@@ -66,20 +69,27 @@ fn check_schema(schema: &Value) -> Result<(), String> {
 pub(crate) fn check_pattern(pattern: &str) -> Result<(), &'static str> {
     let mut rest = pattern.chars();
     let mut open_groups = 0_usize;
+    // Whether the previous element may take a quantifier.
     let mut repeatable = false;
     while let Some(character) = rest.next() {
-        let bounds = (character == '{').then(|| bounds(rest.as_str())).flatten();
+        // A `{` without valid bounds is an ordinary character.
+        let bounds = if character == '{' { parse_bounds(rest.as_str()) } else { None };
         if "*+?".contains(character) || bounds.is_some() {
-            if !std::mem::take(&mut repeatable) {
+            if !repeatable {
                 return Err("a quantifier has nothing to repeat");
             }
-            if bounds.is_some_and(|(min, max, _)| min > max) {
-                return Err("the bounds in `{…}` are out of order");
+            repeatable = false;
+            if let Some(bounds) = bounds {
+                if bounds.min > bounds.max {
+                    return Err("the bounds in `{…}` are out of order");
+                }
+                rest = bounds.after.chars();
             }
-            let after = bounds.map_or(rest.as_str(), |(_, _, after)| after);
-            rest = after.strip_prefix('?').unwrap_or(after).chars();
+            // A `?` after a quantifier makes it lazy.
+            skip_if_next(&mut rest, '?');
             continue;
         }
+
         repeatable = !"(|^$".contains(character);
         match character {
             '\\' => _ = rest.next().ok_or("it ends with a backslash")?,
@@ -87,7 +97,8 @@ pub(crate) fn check_pattern(pattern: &str) -> Result<(), &'static str> {
             ')' => open_groups = open_groups.checked_sub(1).ok_or("unmatched `)`")?,
             '(' => {
                 open_groups += 1;
-                rest = rest.as_str().strip_prefix('?').unwrap_or(rest.as_str()).chars();
+                // The `?` in `(?:` or `(?=` is no quantifier.
+                skip_if_next(&mut rest, '?');
             }
             _ => {}
         }
@@ -95,19 +106,36 @@ pub(crate) fn check_pattern(pattern: &str) -> Result<(), &'static str> {
     if open_groups == 0 { Ok(()) } else { Err("unclosed `(`") }
 }
 
-/// Parses the text after `{` as `min,max}`. Also returns the remaining text.
-fn bounds(text: &str) -> Option<(u64, u64, &str)> {
+/// A quantifier in braces: `{2}`, `{2,}` or `{2,5}`.
+struct Bounds<'a> {
+    min: u64,
+    max: u64,
+    /// The text after the `}`.
+    after: &'a str,
+}
+
+/// Parses the text after the `{` of a quantifier.
+fn parse_bounds(text: &str) -> Option<Bounds<'_>> {
     let (inside, after) = text.split_once('}')?;
     let (min, max) = inside.split_once(',').unwrap_or((inside, inside));
-    Some((min.parse().ok()?, if max.is_empty() { u64::MAX } else { max.parse().ok()? }, after))
+    let min = min.parse().ok()?;
+    let max = if max.is_empty() { u64::MAX } else { max.parse().ok()? };
+    Some(Bounds { min, max, after })
+}
+
+/// Consumes the next character if it is `expected`.
+fn skip_if_next(rest: &mut Chars<'_>, expected: char) {
+    if rest.as_str().starts_with(expected) {
+        rest.next();
+    }
 }
 
 /// Consumes a character class after its `[`.
-fn check_class(rest: &mut std::str::Chars<'_>) -> Result<(), &'static str> {
+fn check_class(rest: &mut Chars<'_>) -> Result<(), &'static str> {
     // Escapes such as `\x2f` are not decoded, so ranges after one are not checked.
     let mut previous = None;
     let mut escaped = false;
-    *rest = rest.as_str().strip_prefix('^').unwrap_or(rest.as_str()).chars();
+    skip_if_next(rest, '^');
     loop {
         match (rest.next().ok_or("unclosed `[`")?, previous.take()) {
             (']', _) => return Ok(()),

@@ -17,23 +17,26 @@ impl Types<'_> {
             let segments: Vec<String> =
                 path.split("::").map(|segment| segment.replace("r#", "")).collect();
             let seen = || self.seen_paths.iter().map(String::as_str);
-            let namesake = seen().find(|seen| name(seen).eq_ignore_ascii_case(name(path)));
-            let is_crate = ["std", "core", "alloc"].contains(&&*segments[0])
-                || self.options.dependencies.contains(&segments[0]);
+            let name = last_segment(path);
+            // A used type of the same name, whose path may be the one that was meant.
+            let namesake = seen().find(|seen| last_segment(seen).eq_ignore_ascii_case(name));
+
             let is_valid = match self.modules.resolve(module, &segments) {
-                Some(Resolved::Item(id)) => self.modules.path_to(id.0, name(path)) == *path,
+                Some(Resolved::Item(id)) => self.modules.path_to(id.0, name) == *path,
                 // A module or a function of this crate may be the format of a field.
                 None if !self.modules.targets(module, &segments).is_empty() => true,
                 _ => {
-                    is_crate
-                        && namesake.is_none_or(|namesake| {
-                            namesake.split("::").next() != Some(&segments[0])
-                        })
+                    let crate_name = &segments[0];
+                    let is_known_crate = ["std", "core", "alloc"].contains(&crate_name.as_str())
+                        || self.options.dependencies.contains(crate_name);
+                    let namesake_crate = namesake.and_then(|namesake| namesake.split("::").next());
+                    is_known_crate && namesake_crate != Some(crate_name.as_str())
                 }
             };
             if is_valid {
                 continue;
             }
+
             let meant = namesake.or_else(|| closest(path, seen())).map(str::to_owned);
             self.load_crate();
             if self.modules.names_macro_type(path) {
@@ -53,6 +56,7 @@ impl Types<'_> {
     }
 }
 
-fn name(path: &str) -> &str {
+/// Returns the last segment of a path, without `r#`.
+fn last_segment(path: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path).trim_start_matches("r#")
 }

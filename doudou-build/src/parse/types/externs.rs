@@ -12,6 +12,7 @@ use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::{Deferred, Types};
 
 impl Types<'_> {
+    /// Parses a type of another crate or of the prelude. `full` is `path` with imports resolved.
     pub(crate) fn read_extern(
         &mut self,
         module: ModuleId,
@@ -19,13 +20,13 @@ impl Types<'_> {
         path: &syn::Path,
         span: Span,
     ) -> Option<TypeRef> {
-        let made = |ty, rust: String| Some(TypeRef::new(ty, rust, span));
         let last = full.last().cloned().unwrap_or_default();
         let name = canonical(&self.modules.original(full));
         // `extern_type` may use the written path or the canonical one.
-        let rust = full.join("::");
-        let declared = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
-        self.seen_paths.extend([rust.clone(), name.clone()]);
+        let written = full.join("::");
+        let externs = &self.options.externs;
+        let declared = externs.get(&written).or_else(|| externs.get(&name));
+        self.seen_paths.extend([written.clone(), name.clone()]);
         let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
         if let Some(declared) = declared.cloned().or_else(built_in) {
             if declared.built_in {
@@ -34,41 +35,25 @@ impl Types<'_> {
             let arguments = self.spell_arguments(module, path)?;
             let last = if declared.built_in { built_in::name_of(&name, &last) } else { &last };
             let ty = self.extern_type(module, path.span(), &declared, last)?;
-            return made(ty, self.modules.foreign_path(full) + &arguments);
+            return Some(TypeRef::new(ty, self.modules.foreign_path(full) + &arguments, span));
         }
+
+        let is_prelude = full.len() == 1;
+        let rust = if is_prelude { written } else { format!("::{written}") };
         if let Some(scalar) = scalar(&name) {
-            let rust = if full.len() == 1 { last } else { format!("::{rust}") };
-            return made(scalar, rust);
+            return Some(TypeRef::new(scalar, rust, span));
         }
-        let whole = match &*name {
-            "bytes::Bytes" | "doudou_rt::codec::Bytes" => Some(Type::Bytes),
-            "doudou_rt::Upload" => Some(Type::Upload),
-            "doudou_rt::Download" => Some(Type::Download),
-            _ => None,
-        };
-        if let Some(whole) = whole {
-            return made(whole, self.modules.foreign_path(full));
+        if let Some(binary) = binary_type(&name) {
+            return Some(TypeRef::new(binary, self.modules.foreign_path(full), span));
         }
-        let rust = if full.len() == 1 { rust } else { format!("::{rust}") };
-        let holder = match &*name {
-            "Option" | "std::option::Option" => Wrapper::Option,
-            "doudou_rt::Maybe" => Wrapper::Maybe,
-            "Vec" | "std::vec::Vec" => Wrapper::Vec,
-            "std::collections::VecDeque"
-            | "std::collections::LinkedList"
-            | "std::collections::BTreeSet" => Wrapper::Collection(Family::Comparable),
-            "std::collections::HashSet" | "std::collections::BinaryHeap" => {
-                Wrapper::Collection(Family::Incomparable)
-            }
-            "indexmap::IndexSet" => Wrapper::Collection(Family::Indexed),
-            "Box" | "std::boxed::Box" => Wrapper::Box,
-            "std::rc::Rc" => Wrapper::Rc,
-            "std::sync::Arc" => Wrapper::Arc,
-            "std::borrow::Cow" => Wrapper::Cow,
-            "std::collections::BTreeMap" => Wrapper::Map(Family::Comparable),
-            "std::collections::HashMap" => Wrapper::Map(Family::Incomparable),
-            "indexmap::IndexMap" => Wrapper::Map(Family::Indexed),
-            "std::num::NonZero" => return self.read_nonzero(module, path, span, &rust),
+        if let Some(holder) = wrapper_of(&name) {
+            return match holder {
+                Wrapper::Map(_) => self.read_map(module, path, span, holder, &rust),
+                _ => self.read_held(module, path, span, holder, &rust),
+            };
+        }
+        match &*name {
+            "std::num::NonZero" => self.read_nonzero(module, path, span, &rust),
             "doudou_rt::EventStream" => {
                 let [event] = types_of(path)[..] else {
                     return self.unsupported(module, path, &name);
@@ -76,13 +61,9 @@ impl Types<'_> {
                 let event = self.read_part(module, event)?;
                 let rust = format!("{rust}<{}>", event.rust);
                 let stream = TypeRef::new(Type::Events(Box::new(event.ty)), rust, span);
-                return Some(stream.wrapping(Wrapper::Events(event.rust), event.wrappers));
+                Some(stream.wrapping(Wrapper::Events(event.rust), event.wrappers))
             }
-            _ => return self.unsupported(module, path, &name),
-        };
-        match holder {
-            Wrapper::Map(_) => self.read_map(module, path, span, holder, &rust),
-            _ => self.read_held(module, path, span, holder, &rust),
+            _ => self.unsupported(module, path, &name),
         }
     }
 
@@ -123,38 +104,15 @@ impl Types<'_> {
             let help = "write `Cow<'static, str>` or `String`";
             return self.refuse(module, lifetime.span(), message, Some(help.into()));
         }
-        let lifetime = lifetime.map(|_| "'static, ").unwrap_or_default();
-        let inner = match (holder.is_pointer(), held) {
-            (true, syn::Type::Path(text)) if text.path.is_ident("str") => {
-                TypeRef::new(Type::String, "str".into(), span).wrapping(Wrapper::Str, Vec::new())
-            }
-            (true, syn::Type::Slice(slice)) => {
-                let item = self.read_part(module, &slice.elem)?;
-                let rust = format!("[{}]", item.rust);
-                TypeRef::new(Type::List(Box::new(item.ty), None), rust, span)
-                    .wrapping(Wrapper::Slice, item.wrappers)
-            }
-            (true, syn::Type::Path(held))
-                if let Some(rust) = self.raw_value(module, &held.path) =>
-            {
-                let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
-                TypeRef::new(Type::Extern(ty), rust, span)
-            }
-            // `Upload` may be nested in these two containers, and a binary body may be optional.
-            (false, _) => {
-                let read = self.read_any(module, held)?;
-                let is_allowed = read.ty == Type::Upload
-                    || (read.ty == Type::Bytes && (self.as_base64 || holder == Wrapper::Option));
-                match self.nesting_error(&read.ty).filter(|_| !is_allowed) {
-                    None => read,
-                    Some((message, help)) => {
-                        return self.refuse(module, held.span(), message, Some(help));
-                    }
-                }
-            }
-            (true, _) => self.read_part(module, held)?,
+
+        let inner = if holder.is_pointer() {
+            self.read_pointee(module, held, span)?
+        } else {
+            self.read_held_item(module, held, &holder)?
         };
         self.check_element(rust, &inner)?;
+
+        let lifetime = if lifetime.is_some() { "'static, " } else { "" };
         let rust = format!("{rust}<{lifetime}{}>", inner.rust);
         let ty = match holder {
             Wrapper::Option | Wrapper::Maybe => Type::Option(Box::new(inner.ty)),
@@ -165,14 +123,54 @@ impl Types<'_> {
         Some(TypeRef::new(ty, rust, span).wrapping(holder, inner.wrappers))
     }
 
+    /// Parses the type behind a pointer, which may be unsized: `str`, a slice or `RawValue`.
+    fn read_pointee(&mut self, module: ModuleId, ty: &syn::Type, span: Span) -> Option<TypeRef> {
+        match ty {
+            syn::Type::Path(text) if text.path.is_ident("str") => {
+                let text = TypeRef::new(Type::String, "str".into(), span);
+                Some(text.wrapping(Wrapper::Str, Vec::new()))
+            }
+            syn::Type::Slice(slice) => {
+                let item = self.read_part(module, &slice.elem)?;
+                let rust = format!("[{}]", item.rust);
+                let list = TypeRef::new(Type::List(Box::new(item.ty), None), rust, span);
+                Some(list.wrapping(Wrapper::Slice, item.wrappers))
+            }
+            syn::Type::Path(held) if let Some(rust) = self.raw_value(module, &held.path) => {
+                let raw = ExternType { name: "RawValue".into(), ..ExternType::any() };
+                Some(TypeRef::new(Type::Extern(raw), rust, span))
+            }
+            _ => self.read_part(module, ty),
+        }
+    }
+
+    /// Parses the type inside an option or a list.
+    fn read_held_item(
+        &mut self,
+        module: ModuleId,
+        ty: &syn::Type,
+        holder: &Wrapper,
+    ) -> Option<TypeRef> {
+        let read = self.read_any(module, ty)?;
+        // `Upload` may be nested in these two containers, and a binary body may be optional.
+        let is_allowed = read.ty == Type::Upload
+            || (read.ty == Type::Bytes && (self.as_base64 || *holder == Wrapper::Option));
+        if !is_allowed && let Some((message, help)) = self.nesting_error(&read.ty) {
+            return self.refuse(module, ty.span(), message, Some(help));
+        }
+        Some(read)
+    }
+
     /// Returns the path for generated code if the type is `RawValue`.
     fn raw_value(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
         let Resolved::Extern(full) = self.modules.resolve_across(module, &segments_of(path))?
         else {
             return None;
         };
-        (self.modules.original(&full) == ["serde_json", "value", "RawValue"])
-            .then(|| self.modules.foreign_path(&full))
+        if self.modules.original(&full) != ["serde_json", "value", "RawValue"] {
+            return None;
+        }
+        Some(self.modules.foreign_path(&full))
     }
 
     fn read_map(
@@ -201,8 +199,8 @@ impl Types<'_> {
         self.check_element(rust, &key)?;
         let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
         let ty = Type::Map(Box::new(key.ty), Box::new(value.ty));
-        self.nested(module, path.span(), ty)
-            .map(|ty| TypeRef::new(ty, rust, span).wrapping(wrapper, value.wrappers))
+        let ty = self.nested(module, path.span(), ty)?;
+        Some(TypeRef::new(ty, rust, span).wrapping(wrapper, value.wrappers))
     }
 
     fn read_nonzero(
@@ -250,24 +248,26 @@ impl Types<'_> {
     pub(super) fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
         let mut texts = Vec::new();
         for ty in types_of(path) {
-            let foreign = match ty {
-                syn::Type::Path(path)
-                    if path.qself.is_none()
-                        && path.path.segments.iter().all(|part| part.arguments.is_none()) =>
-                {
-                    match self.modules.resolve(module, &segments_of(&path.path)) {
-                        Some(Resolved::Extern(full)) if full.len() > 1 => Some(full.join("::")),
-                        _ => None,
-                    }
-                }
-                _ => None,
-            };
-            texts.push(match foreign {
-                Some(full) => format!("::{full}"),
+            texts.push(match self.plain_foreign_path(module, ty) {
+                Some(foreign) => foreign,
                 None => self.read_part(module, ty)?.rust,
             });
         }
         Some(if texts.is_empty() { String::new() } else { format!("<{}>", texts.join(", ")) })
+    }
+
+    /// Returns the absolute path of a type, if it is in another crate and has no generic arguments.
+    fn plain_foreign_path(&mut self, module: ModuleId, ty: &syn::Type) -> Option<String> {
+        let syn::Type::Path(ty) = ty else { return None };
+        let has_arguments = ty.path.segments.iter().any(|segment| !segment.arguments.is_none());
+        if ty.qself.is_some() || has_arguments {
+            return None;
+        }
+        match self.modules.resolve(module, &segments_of(&ty.path))? {
+            // A single segment is a name of the prelude.
+            Resolved::Extern(full) if full.len() > 1 => Some(format!("::{}", full.join("::"))),
+            _ => None,
+        }
     }
 
     /// Parses the type of a base64 field: bytes or optional bytes.
@@ -297,6 +297,40 @@ impl Types<'_> {
         };
         Some(TypeRef::new(ty, read.rust, span))
     }
+}
+
+/// Returns the type of binary data that has this canonical path.
+fn binary_type(name: &str) -> Option<Type> {
+    match name {
+        "bytes::Bytes" | "doudou_rt::codec::Bytes" => Some(Type::Bytes),
+        "doudou_rt::Upload" => Some(Type::Upload),
+        "doudou_rt::Download" => Some(Type::Download),
+        _ => None,
+    }
+}
+
+/// Returns the option, collection or pointer that has this canonical path.
+fn wrapper_of(name: &str) -> Option<Wrapper> {
+    Some(match name {
+        "Option" | "std::option::Option" => Wrapper::Option,
+        "doudou_rt::Maybe" => Wrapper::Maybe,
+        "Vec" | "std::vec::Vec" => Wrapper::Vec,
+        "std::collections::VecDeque"
+        | "std::collections::LinkedList"
+        | "std::collections::BTreeSet" => Wrapper::Collection(Family::Comparable),
+        "std::collections::HashSet" | "std::collections::BinaryHeap" => {
+            Wrapper::Collection(Family::Incomparable)
+        }
+        "indexmap::IndexSet" => Wrapper::Collection(Family::Indexed),
+        "Box" | "std::boxed::Box" => Wrapper::Box,
+        "std::rc::Rc" => Wrapper::Rc,
+        "std::sync::Arc" => Wrapper::Arc,
+        "std::borrow::Cow" => Wrapper::Cow,
+        "std::collections::BTreeMap" => Wrapper::Map(Family::Comparable),
+        "std::collections::HashMap" => Wrapper::Map(Family::Incomparable),
+        "indexmap::IndexMap" => Wrapper::Map(Family::Indexed),
+        _ => return None,
+    })
 }
 
 /// Returns the canonical path of a type that has several, such as `core::` and `std::`.
@@ -346,35 +380,40 @@ pub(crate) fn is_builtin(name: &str) -> bool {
     scalar(name).is_some() || ["Box", "Option", "Vec"].contains(&name)
 }
 
+/// Returns the primitive, string or `NonZero…` integer type that has this canonical path.
 pub(crate) fn scalar(name: &str) -> Option<Type> {
-    let integer = |bits, signed, nonzero| Some(Type::Integer(Integer { bits, signed, nonzero }));
-    if let Some(bits) = name.strip_prefix("std::num::NonZero") {
-        let signed = bits.starts_with('I');
-        return match bits.get(1..)? {
-            "8" => integer(8, signed, true),
-            "16" => integer(16, signed, true),
-            "32" => integer(32, signed, true),
-            "64" | "size" => integer(64, signed, true),
-            "128" => integer(128, signed, true),
-            _ => None,
+    // The suffix is like `U8` or `Isize`.
+    if let Some(suffix) = name.strip_prefix("std::num::NonZero") {
+        let bits = match suffix.get(1..)? {
+            "8" => 8,
+            "16" => 16,
+            "32" => 32,
+            "64" | "size" => 64,
+            "128" => 128,
+            _ => return None,
         };
+        let signed = suffix.starts_with('I');
+        return Some(Type::Integer(Integer { bits, signed, nonzero: true }));
     }
+
+    let unsigned = |bits| Some(Type::Integer(Integer { bits, signed: false, nonzero: false }));
+    let signed = |bits| Some(Type::Integer(Integer { bits, signed: true, nonzero: false }));
     match name {
         "bool" => Some(Type::Bool),
         "char" => Some(Type::Char),
         "String" | "std::string::String" => Some(Type::String),
         "f32" => Some(Type::Float(32)),
         "f64" => Some(Type::Float(64)),
-        "u8" => integer(8, false, false),
-        "u16" => integer(16, false, false),
-        "u32" => integer(32, false, false),
-        "u64" | "usize" => integer(64, false, false),
-        "u128" => integer(128, false, false),
-        "i8" => integer(8, true, false),
-        "i16" => integer(16, true, false),
-        "i32" => integer(32, true, false),
-        "i64" | "isize" => integer(64, true, false),
-        "i128" => integer(128, true, false),
+        "u8" => unsigned(8),
+        "u16" => unsigned(16),
+        "u32" => unsigned(32),
+        "u64" | "usize" => unsigned(64),
+        "u128" => unsigned(128),
+        "i8" => signed(8),
+        "i16" => signed(16),
+        "i32" => signed(32),
+        "i64" | "isize" => signed(64),
+        "i128" => signed(128),
         _ => None,
     }
 }

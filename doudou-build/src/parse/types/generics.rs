@@ -52,38 +52,36 @@ impl Types<'_> {
         generics: &syn::Generics,
     ) -> Option<Arguments> {
         let name = last_name(path);
-        let given = types_of(path);
-        let mut given = given.into_iter();
+        let mut given = types_of(path).into_iter();
         let mut arguments = Arguments::default();
         let mut is_valid = true;
         for param in &generics.params {
-            let refused = match param {
-                GenericParam::Lifetime(param) => Some((
-                    format!(
+            let param = match param {
+                GenericParam::Type(param) => param,
+                GenericParam::Lifetime(param) => {
+                    let message = format!(
                         "`{name}` has the lifetime `{}`: deserialized values must be owned",
                         param.lifetime
-                    ),
-                    "write types that own their data, such as `String` and `Vec`",
-                )),
-                GenericParam::Const(param) => Some((
-                    format!(
+                    );
+                    let help = "write types that own their data, such as `String` and `Vec`";
+                    return self.refuse(module, path.span(), message, Some(help.into()));
+                }
+                GenericParam::Const(param) => {
+                    let message = format!(
                         "`{name}` has the const parameter `{}`: const generics aren't supported",
                         param.ident
-                    ),
-                    "write a struct for each number, or use a `Vec`",
-                )),
-                GenericParam::Type(_) => None,
+                    );
+                    let help = "write a struct for each number, or use a `Vec`";
+                    return self.refuse(module, path.span(), message, Some(help.into()));
+                }
             };
-            if let Some((message, help)) = refused {
-                return self.refuse(module, path.span(), message, Some(help.into()));
-            }
-            let GenericParam::Type(param) = param else { continue };
             let read = match (given.next(), &param.default) {
                 (Some(ty), _) => self.read_part(module, ty),
                 (None, Some((_, default))) => {
-                    let bound = std::mem::replace(&mut self.bound, arguments.bound.clone());
+                    // A default is written in the type's module, and may name earlier parameters.
+                    let outer_bound = std::mem::replace(&mut self.bound, arguments.bound.clone());
                     let read = self.read_part(id.0, default);
-                    self.bound = bound;
+                    self.bound = outer_bound;
                     read
                 }
                 (None, None) => {
@@ -101,7 +99,7 @@ impl Types<'_> {
                 None => is_valid = false,
             }
         }
-        is_valid.then_some(arguments)
+        if is_valid { Some(arguments) } else { None }
     }
 
     /// Rejects a generic type with infinitely many instantiations.
@@ -116,17 +114,11 @@ impl Types<'_> {
         if arguments.types.is_empty() {
             return Some(());
         }
-        if self.endless.contains(&id) {
+        let is_reported = self.endless.contains(&id);
+        if is_reported {
             return None;
         }
-        let mut turns = 0;
-        let mut around = self.current;
-        while let Some(outer) = around.map(|outer| &self.origins[outer.0]) {
-            turns += usize::from(outer.item == id);
-            // Arguments can't grow through a type that has none.
-            around = outer.parent.filter(|_| !outer.arguments.is_empty());
-        }
-        if turns <= MAX_RECURSIONS && rust.len() <= MAX_LENGTH {
+        if self.enclosing_instances(id) <= MAX_RECURSIONS && rust.len() <= MAX_LENGTH {
             return Some(());
         }
         self.endless.insert(id);
@@ -134,6 +126,24 @@ impl Types<'_> {
         let help =
             "use the same type arguments in the recursion, or write a type without parameters";
         self.refuse(module, path.span(), message, Some(help.into()))
+    }
+
+    /// Counts the instantiations of the item `id` among the current type and those that contain it.
+    fn enclosing_instances(&self, id: ItemId) -> usize {
+        let mut count = 0;
+        let mut enclosing = self.current;
+        while let Some(outer) = enclosing {
+            let origin = &self.origins[outer.0];
+            if origin.item == id {
+                count += 1;
+            }
+            // Arguments can't grow through a type that has none.
+            if origin.arguments.is_empty() {
+                break;
+            }
+            enclosing = origin.parent;
+        }
+        count
     }
 
     /// Returns `ty`, or reports that it is nested too deeply.

@@ -95,6 +95,8 @@ impl Types<'_> {
         }
     }
 
+    /// Parses a type, including those that can't be nested, such as `Download`. Enforces the limits
+    /// on work and depth.
     pub(super) fn read_any(&mut self, module: ModuleId, ty: &syn::Type) -> Option<TypeRef> {
         self.steps += 1;
         if self.steps <= MAX_STEPS && self.depth < MAX_DEPTH {
@@ -103,11 +105,15 @@ impl Types<'_> {
             self.depth -= 1;
             return read;
         }
-        let message = match self.steps.saturating_sub(MAX_STEPS) {
-            0 => format!("aliases and generics are nested more than {MAX_DEPTH} levels deep here"),
-            1 => "this type expands to too many types".to_owned(),
-            // The work limit is reported only once.
-            _ => return None,
+
+        // The work limit is reported only once.
+        if self.steps > MAX_STEPS + 1 {
+            return None;
+        }
+        let message = if self.steps > MAX_STEPS {
+            "this type expands to too many types".to_owned()
+        } else {
+            format!("aliases and generics are nested more than {MAX_DEPTH} levels deep here")
         };
         let help = "reduce the nesting of aliases and generics";
         self.refuse(module, ty.span(), message, Some(help.into()))
@@ -119,6 +125,7 @@ impl Types<'_> {
             syn::Type::Paren(inner) => self.read_any(module, &inner.elem),
             syn::Type::Group(inner) => self.read_any(module, &inner.elem),
             syn::Type::Array(array) => {
+                // Parse both before returning so that both errors are reported.
                 let item = self.read_part(module, &array.elem);
                 let length = self.read_length(module, &array.len)?;
                 let item = item?;
@@ -129,8 +136,9 @@ impl Types<'_> {
                     return self.refuse(module, ty.span(), message, Some(help));
                 }
                 let rust = format!("[{}; {length}]", item.rust);
-                self.nested(module, ty.span(), Type::List(Box::new(item.ty), Some(length)))
-                    .map(|ty| TypeRef::new(ty, rust, span).wrapping(Wrapper::Array, item.wrappers))
+                let list = Type::List(Box::new(item.ty), Some(length));
+                let list = self.nested(module, ty.span(), list)?;
+                Some(TypeRef::new(list, rust, span).wrapping(Wrapper::Array, item.wrappers))
             }
             syn::Type::Path(path) if path.qself.is_none() => {
                 self.read_path(module, &path.path, span)
@@ -163,15 +171,14 @@ impl Types<'_> {
 
     /// Evaluates an array length, which must be a literal or a constant.
     fn read_length(&mut self, module: ModuleId, length: &syn::Expr) -> Option<usize> {
-        let value = self.constant(module, length).and_then(|value| value.as_u64());
-        value.and_then(|length| usize::try_from(length).ok()).or_else(|| {
-            self.refuse(
-                module,
-                length.span(),
-                "the length of an array must be a literal, or a constant defined as one",
-                Some("write the number itself, or use a `Vec`".into()),
-            )
-        })
+        if let Some(value) = self.constant(module, length).and_then(|value| value.as_u64())
+            && let Ok(value) = usize::try_from(value)
+        {
+            return Some(value);
+        }
+        let message = "the length of an array must be a literal, or a constant defined as one";
+        let help = "write the number itself, or use a `Vec`";
+        self.refuse(module, length.span(), message, Some(help.into()))
     }
 
     fn read_path(&mut self, module: ModuleId, path: &syn::Path, span: Span) -> Option<TypeRef> {
@@ -180,6 +187,7 @@ impl Types<'_> {
         }
         let segments = segments_of(path);
         let mut resolved = self.modules.resolve_across(module, &segments);
+        // A macro may declare the type, in a module that hasn't been read yet.
         if self.is_undeclared(resolved.as_ref()) {
             self.load_crate();
             if self.modules.declare_generated(&last_name(path)) {
@@ -208,6 +216,7 @@ impl Types<'_> {
         }
     }
 
+    /// Parses a use of the item `id`, which is written as `path` in `module`.
     fn read_item(
         &mut self,
         module: ModuleId,
@@ -232,34 +241,35 @@ impl Types<'_> {
             }
         };
         let arguments = self.read_arguments(module, id, path, generics)?;
-        let rust = if self.in_signature {
-            self.reach(module, id, path.span(), name)?
-        } else {
-            // The mock names the fields of results and the event types behind aliases.
-            let in_reply =
-                self.current.is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
-            let public = (in_reply || !self.aliases.is_empty()).then(|| self.modules.reach(id));
-            public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
-        };
+        let mut rust = self.item_path_in_code(module, id, path, name)?;
         let is_generated = self.modules.is_generated(id);
-        let rust = rust
-            + &if is_generated { self.spell_arguments(module, path)? } else { arguments.text() };
-        let declared = self.modules.described_as(id);
-        let declared = declared.unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)));
-        self.seen_paths.insert(declared.clone());
-        let call = self.modules.macro_of(id).map(str::to_owned);
+        if is_generated {
+            rust.push_str(&self.spell_arguments(module, path)?);
+        } else {
+            rust.push_str(&arguments.text());
+        }
+
+        // build.rs may describe the type by its path, or by the macro that declares it.
+        let extern_path = self.modules.described_as(id);
+        let extern_path =
+            extern_path.unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)));
+        self.seen_paths.insert(extern_path.clone());
+        let macro_name = self.modules.macro_of(id).map(str::to_owned);
         let externs = &self.options.externs;
-        if let Some(described) = externs.get(&declared).or_else(|| externs.get(call.as_ref()?)) {
+        let described = externs.get(&extern_path).or_else(|| externs.get(macro_name.as_ref()?));
+        if let Some(described) = described {
             let ty = self.extern_type(module, path.span(), described, &ident_text(name))?;
             if is_generated {
                 let is_generic = !inspect::types_of(path).is_empty();
-                self.generated.insert(declared, MacroType { json: described.clone(), is_generic });
+                self.generated
+                    .insert(extern_path, MacroType { json: described.clone(), is_generic });
             }
             return Some(TypeRef::new(ty, rust, span));
         }
-        if let Some(call) = call {
-            return self.declared_by_macro(module, path, &call);
+        if let Some(macro_name) = macro_name {
+            return self.declared_by_macro(module, path, &macro_name);
         }
+
         if matches!(*item, Item::Type(_)) {
             if self.aliases.contains(&id) {
                 let message = format!("`{name}` is an alias of itself");
@@ -270,15 +280,41 @@ impl Types<'_> {
                     Some("use a struct, an enum or a standard type".into()),
                 );
             }
-            let bound = std::mem::replace(&mut self.bound, arguments.bound);
-            let previous = std::mem::replace(&mut self.in_signature, false);
+            let outer_bound = std::mem::replace(&mut self.bound, arguments.bound);
+            let was_in_signature = std::mem::replace(&mut self.in_signature, false);
             let target = self.read_alias(id);
-            self.in_signature = previous;
-            self.bound = bound;
+            self.in_signature = was_in_signature;
+            self.bound = outer_bound;
             return target.map(|target| TypeRef { rust, span, ..target });
         }
+
         let ty = self.instance(module, id, path, &item, arguments, &rust)?;
         Some(TypeRef::new(Type::Named(ty), rust, span))
+    }
+
+    /// Returns the path of an item in generated code, without type arguments. Reports an item that
+    /// is private although a signature uses it.
+    fn item_path_in_code(
+        &mut self,
+        module: ModuleId,
+        id: ItemId,
+        path: &syn::Path,
+        name: &syn::Ident,
+    ) -> Option<String> {
+        if self.in_signature {
+            return self.reach(module, id, path.span(), name);
+        }
+
+        // The mock names the fields of results and the event types behind aliases.
+        let in_reply =
+            self.current.is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
+        let in_alias = !self.aliases.is_empty();
+        if (in_reply || in_alias)
+            && let Some(public) = self.modules.reach(id)
+        {
+            return Some(public);
+        }
+        Some(self.modules.path_to(id.0, &ident_text(name)))
     }
 
     /// Returns the id of a declared type with these arguments, registering it at first use.
@@ -297,6 +333,7 @@ impl Types<'_> {
         if let Some(known) = self.known.get(&key) {
             return Some(*known);
         }
+
         self.check_growth(module, id, path, &arguments, rust)?;
         let (ident, attrs) = match item {
             Item::Struct(item) => (&item.ident, &item.attrs),
@@ -317,6 +354,7 @@ impl Types<'_> {
         garde.has_rules |= self.modules.is_validated_by_hand(id.0, &name);
         garde.is_conditional = inspect::any_attributes(item, cfg::is_conditional);
         garde.is_uncertain = inspect::any_attributes(item, cfg::is_uncertain);
+
         self.known.insert(key, number);
         self.defs.push(TypeDef {
             name: self.instance_name(&name, &types),

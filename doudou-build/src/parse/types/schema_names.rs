@@ -7,8 +7,7 @@
 //!   `AdminUser`), so names don't depend on the order of declarations.
 //! - A variant of a tagged enum or of an error is named after its enum: `PaymentCard`.
 //!
-//! An invented name that is taken gives way: a type gets a number, and a variant the suffix
-//! `Variant`.
+//! If an invented name is already taken, a type gets a number, and a variant the suffix `Variant`.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -21,7 +20,7 @@ use crate::parse::state::Types;
 struct Taken(HashSet<String>);
 
 impl Taken {
-    /// Takes `name`, or else `name` with `suffix`, or else that with a number.
+    /// Reserves and returns the first free one of `{name}`, `{name}{suffix}`, `{name}{suffix}2`, …
     fn take(&mut self, name: &str, suffix: &str) -> String {
         let mut free = name.to_owned();
         if self.0.contains(&free) {
@@ -140,22 +139,28 @@ impl Types<'_> {
             let paths = group.iter().map(|item| self.modules.path(item.0));
             let paths: Vec<Vec<String>> =
                 paths.map(|path| path.iter().map(|part| pascal(part)).collect()).collect();
-            let longest = paths.iter().map(Vec::len).max().unwrap_or(0);
-            let prefixes = |length: usize| -> Vec<String> {
-                let last = |path: &Vec<String>| path[path.len().saturating_sub(length)..].concat();
-                paths.iter().map(last).collect()
-            };
-            let distinct = |prefixes: &Vec<String>| {
-                prefixes.iter().collect::<BTreeSet<_>>().len() == group.len()
-            };
-            let lengths = (1..=longest).map(prefixes);
-            let Some(prefixes) = lengths.into_iter().find(distinct) else { continue };
+            let Some(prefixes) = distinct_prefixes(&paths) else { continue };
             for (item, prefix) in group.iter().zip(prefixes) {
                 names.insert(*item, format!("{prefix}{name}"));
             }
         }
         names
     }
+}
+
+/// Joins the last segments of each module path, using the fewest that make all results differ.
+/// Returns `None` if no number of segments does.
+fn distinct_prefixes(paths: &[Vec<String>]) -> Option<Vec<String>> {
+    let longest = paths.iter().map(Vec::len).max()?;
+    for length in 1..=longest {
+        let prefixes: Vec<String> =
+            paths.iter().map(|path| path[path.len().saturating_sub(length)..].concat()).collect();
+        let distinct: BTreeSet<&String> = prefixes.iter().collect();
+        if distinct.len() == paths.len() {
+            return Some(prefixes);
+        }
+    }
+    None
 }
 
 /// Whether a type is a schema of the document. A reply is a whole response instead.

@@ -33,46 +33,61 @@ impl Types<'_> {
     /// Reports a type name that does not resolve.
     pub(crate) fn unknown<T>(&mut self, module: ModuleId, path: &syn::Path) -> Option<T> {
         let name = last_name(path);
-        let import = IMPORTS.iter().find(|(_, names)| names.contains(&&*name));
-        let declared = self.paths_to_types(module, &name);
-        let in_scope = self.modules.names_in_scope(module).chain(["String", "Option", "Vec"]);
-        let similar =
-            self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
-        let help = match (import, similar) {
-            _ if !declared.is_empty() && path.segments.len() == 1 => {
-                format!("write `use {};`", declared.join(";` or `use "))
-            }
-            _ if !declared.is_empty() => format!("did you mean `{}`?", declared.join("` or `")),
-            (Some((from, _)), _) => format!("write `use {from}::{name};`"),
-            _ if !types_of(path).is_empty()
-                && let Some(habit) = Habit::find(&name) =>
-            {
-                format!("if it is the `{name}` of axum or actix-web, {}", habit.around(path).cure)
-            }
-            (None, Some(similar)) if self.modules.has_macros(module) => {
-                format!("unless you meant `{similar}`, {}", Habit::named("+generated").cure)
-            }
-            (None, None) if path.segments.len() > 1 || self.modules.has_macros(module) => {
-                Habit::named("+generated").cure.to_owned()
-            }
-            (None, Some(similar)) => format!("did you mean `{similar}`?"),
-            _ if self.modules.has_globs(module) => format!(
-                "declare it, or import it by name (`use …::{name};`): the build script can't \
-                 see what `*` imports from another crate, unless `.extern_type(…)` has its full path"
-            ),
-            _ => "declare it in this crate, or import it with `use`".to_owned(),
-        };
+        let help = self.unknown_type_help(module, path, &name);
         self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
     }
 
-    /// Returns the paths of the types with this name in the other modules of the crate.
+    /// Returns the most likely fix for a path that does not resolve. `name` is its last segment.
+    fn unknown_type_help(&mut self, module: ModuleId, path: &syn::Path, name: &str) -> String {
+        let declared = self.paths_to_types(module, name);
+        let in_scope = self.modules.names_in_scope(module).chain(["String", "Option", "Vec"]);
+        let similar =
+            self.modules.suggestions.closest(name, in_scope.filter(|other| *other != name));
+
+        if !declared.is_empty() {
+            return if path.segments.len() == 1 {
+                format!("write `use {};`", declared.join(";` or `use "))
+            } else {
+                format!("did you mean `{}`?", declared.join("` or `"))
+            };
+        }
+        if let Some((from, _)) = IMPORTS.iter().find(|(_, names)| names.contains(&name)) {
+            return format!("write `use {from}::{name};`");
+        }
+        if !types_of(path).is_empty()
+            && let Some(habit) = Habit::find(name)
+        {
+            let cure = habit.around(path).cure;
+            return format!("if it is the `{name}` of axum or actix-web, {cure}");
+        }
+
+        match similar {
+            Some(similar) if self.modules.has_macros(module) => {
+                format!("unless you meant `{similar}`, {}", Habit::named("+generated").cure)
+            }
+            Some(similar) => format!("did you mean `{similar}`?"),
+            None if path.segments.len() > 1 || self.modules.has_macros(module) => {
+                Habit::named("+generated").cure.to_owned()
+            }
+            None if self.modules.has_globs(module) => format!(
+                "declare it, or import it by name (`use …::{name};`): the build script can't \
+                 see what `*` imports from another crate, unless `.extern_type(…)` has its full path"
+            ),
+            None => "declare it in this crate, or import it with `use`".to_owned(),
+        }
+    }
+
+    /// Returns the paths of up to three types with this name in the other modules of the crate.
     fn paths_to_types(&mut self, module: ModuleId, name: &str) -> Vec<String> {
         self.load_crate();
-        let found = self.modules.declarations(name).filter(|id| id.0 != module);
-        let found = found.take(3).collect::<Vec<_>>().into_iter();
-        let path =
-            |id: ItemId| self.modules.reach(id).unwrap_or_else(|| self.modules.path_to(id.0, name));
-        found.map(path).collect()
+        let items: Vec<ItemId> =
+            self.modules.declarations(name).filter(|id| id.0 != module).take(3).collect();
+        let mut paths = Vec::new();
+        for id in items {
+            let public = self.modules.reach(id);
+            paths.push(public.unwrap_or_else(|| self.modules.path_to(id.0, name)));
+        }
+        paths
     }
 
     /// Reports an external type without a schema. `name` is its canonical path.
@@ -82,10 +97,10 @@ impl Types<'_> {
         path: &syn::Path,
         name: &str,
     ) -> Option<T> {
-        let inner = types_of(path).into_iter().find_map(Habit::of_syntax);
+        let argument_habit = types_of(path).into_iter().find_map(Habit::of_syntax);
         let (message, help) = match name {
             "Result" | "doudou_rt::Result" | "std::result::Result" | "std::pin::Pin"
-                if let Some(habit) = inner =>
+                if let Some(habit) = argument_habit =>
             {
                 ("this type has no schema", habit.cure)
             }

@@ -48,18 +48,20 @@ pub(crate) fn split_code(status: &Attribute) -> Result<(Attribute, Option<Envelo
     if name != "code" {
         return Ok((plain, None));
     }
-    let assigned = |input: ParseStream<'_>| {
-        input.parse::<Token![=]>()?;
-        let code = input.parse()?;
-        input.parse::<Option<Token![,]>>()?;
-        Ok(code)
-    };
-    let code = assigned.parse2(value.iter().cloned().collect()).map_err(|_| {
+    let code = assigned_code.parse2(value.iter().cloned().collect()).map_err(|_| {
         Finding::new(name.span(), "`code` takes an integer or a string", "")
             .with_help("write `#[status(404, code = 1001)]`")
     })?;
     list.tokens = TokenStream::from(status.clone());
     Ok((plain, Some(code)))
+}
+
+/// Parses the `= 1001` after `code`, with an optional trailing comma.
+fn assigned_code(input: ParseStream<'_>) -> syn::Result<EnvelopeCode> {
+    input.parse::<Token![=]>()?;
+    let code = input.parse()?;
+    input.parse::<Option<Token![,]>>()?;
+    Ok(code)
 }
 
 impl Parse for EnvelopeCode {
@@ -141,6 +143,7 @@ impl Options {
             kept_statuses: self.kept_statuses.unwrap_or_default(),
             defaults: self.defaults.iter().map(|(_, default)| default.clone()).collect(),
         };
+
         let other_keys = [Some(&envelope.code_key), Some(&envelope.data_key)];
         if envelope.code_key == envelope.data_key
             || other_keys.contains(&envelope.message_key.as_ref())
@@ -155,6 +158,7 @@ impl Options {
         if has_messages && envelope.message_key.is_none() {
             return Err(missing("the key of its message"));
         }
+
         for (position, (span, default)) in self.defaults.iter().enumerate() {
             if envelope.defaults[..position].iter().any(|other| other.status == default.status) {
                 return Err(Error::new(*span, "this is given twice"));
@@ -212,6 +216,7 @@ fn text(option: &ParseNestedMeta<'_>) -> syn::Result<String> {
     Ok(option.value()?.parse::<LitStr>()?.value())
 }
 
+/// Stores the value of an option, and fails if `place` had one already.
 fn once<T>(place: &mut Option<T>, option: &ParseNestedMeta<'_>, value: T) -> syn::Result<()> {
     match place.replace(value) {
         None => Ok(()),

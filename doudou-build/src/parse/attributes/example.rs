@@ -6,7 +6,7 @@ use syn::{Attribute, Lit, Meta};
 
 use crate::parse::finding::Finding;
 
-/// Parses the value of `#[example(…)]`, if that attribute is present.
+/// Parses the value of `#[example(…)]`, or else that of utoipa's `#[schema(example = …)]`.
 pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
     let Some(attribute) = attributes.iter().find(|attribute| attribute.path().is_ident("example"))
     else {
@@ -24,15 +24,16 @@ pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
     })
 }
 
-/// Returns the comma-separated options of an attribute. None is empty.
+/// Returns the comma-separated options of an attribute. Each has at least one token.
 pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
     let tokens: Vec<_> =
         attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone()).collect();
-    let mut options: Vec<Vec<TokenTree>> = vec![Vec::new()];
+    let mut options = Vec::new();
+    let mut current: Vec<TokenTree> = Vec::new();
     // The commas between type arguments, as in `value_type = BTreeMap<String, u8>`, end no option.
     let mut open_brackets = 0_usize;
     for token in tokens {
-        let key = options.last().and_then(|option| option.first());
+        let key = current.first();
         let is_type =
             matches!(key, Some(TokenTree::Ident(key)) if key == "value_type" || key == "as");
         match &token {
@@ -41,15 +42,14 @@ pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
                 open_brackets = open_brackets.saturating_sub(1);
             }
             TokenTree::Punct(punct) if punct.as_char() == ',' && open_brackets == 0 => {
-                options.push(Vec::new());
+                options.push(std::mem::take(&mut current));
                 continue;
             }
             _ => {}
         }
-        if let Some(option) = options.last_mut() {
-            option.push(token);
-        }
+        current.push(token);
     }
+    options.push(current);
     options.retain(|option| !option.is_empty());
     options
 }
@@ -61,6 +61,7 @@ pub(crate) fn of_option(option: &[TokenTree]) -> Option<Value> {
         [.., TokenTree::Ident(name), _, TokenTree::Group(group)] if name == "json" => {
             json(group.stream())
         }
+        // Skip the key and the `=`.
         _ => value(option.get(2..)?),
     }
 }
@@ -92,20 +93,7 @@ fn value(tokens: &[TokenTree]) -> Option<Value> {
                 Delimiter::Bracket => {
                     parts(&inner).map(value).collect::<Option<Vec<_>>>().map(Value::Array)
                 }
-                Delimiter::Brace => {
-                    let members = parts(&inner).map(|member| match member {
-                        [TokenTree::Literal(key), TokenTree::Punct(colon), rest @ ..]
-                            if colon.as_char() == ':' =>
-                        {
-                            let Value::String(key) = literal_value(&Lit::new(key.clone()))? else {
-                                return None;
-                            };
-                            Some((key, value(rest)?))
-                        }
-                        _ => None,
-                    });
-                    members.collect::<Option<Map<_, _>>>().map(Value::Object)
-                }
+                Delimiter::Brace => object(&inner),
                 // An invisible group from a macro expansion.
                 Delimiter::None => value(&inner),
                 Delimiter::Parenthesis => None,
@@ -115,10 +103,27 @@ fn value(tokens: &[TokenTree]) -> Option<Value> {
     }
 }
 
+/// Parses the tokens between the braces of an object.
+fn object(tokens: &[TokenTree]) -> Option<Value> {
+    let mut members = Map::new();
+    for member in parts(tokens) {
+        let [TokenTree::Literal(key), TokenTree::Punct(colon), rest @ ..] = member else {
+            return None;
+        };
+        if colon.as_char() != ':' {
+            return None;
+        }
+        let Value::String(key) = literal_value(&Lit::new(key.clone()))? else { return None };
+        members.insert(key, value(rest)?);
+    }
+    Some(Value::Object(members))
+}
+
 /// Splits tokens at commas, allowing a trailing comma.
 fn parts(tokens: &[TokenTree]) -> impl Iterator<Item = &[TokenTree]> {
     let is_comma =
         |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
+    // `split` yields one empty part for an empty slice, but an empty list has no parts.
     let count = if tokens.is_empty() { 0 } else { usize::MAX };
     let ends_with_comma = tokens.last().is_some_and(is_comma);
     let tokens = if ends_with_comma { &tokens[..tokens.len() - 1] } else { tokens };
@@ -141,13 +146,10 @@ pub(crate) fn literal_value(literal: &Lit) -> Option<Value> {
 
 /// Negates a number. Returns `None` on overflow.
 pub(crate) fn negative(number: &Number) -> Option<Value> {
-    let whole = number.as_u64().and_then(|number| 0_i64.checked_sub_unsigned(number));
-    let float = || number.as_f64().map(|number| -number).and_then(Number::from_f64);
-    match (whole, number.is_u64()) {
-        (Some(whole), _) => Some(Value::from(whole)),
-        (None, true) => None,
-        (None, false) => float().map(Value::Number),
+    if let Some(whole) = number.as_u64() {
+        return 0_i64.checked_sub_unsigned(whole).map(Value::from);
     }
+    Number::from_f64(-number.as_f64()?).map(Value::Number)
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ pub(crate) struct RuleSyntax {
     pub(crate) arguments: TokenStream,
 }
 
+/// Parses arguments such as `chars, min = 1` into names with optional values.
 pub(crate) fn parse_bounds(input: ParseStream<'_>) -> syn::Result<Vec<(String, Option<Expr>)>> {
     let mut bounds = Vec::new();
     while !input.is_empty() {
@@ -29,6 +30,7 @@ pub(crate) fn parse_bounds(input: ParseStream<'_>) -> syn::Result<Vec<(String, O
     Ok(bounds)
 }
 
+/// Parses a list of rules such as `ascii, length(min = 1)`.
 pub(crate) fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<RuleSyntax>> {
     let mut rules = Vec::new();
     while !input.is_empty() {
@@ -61,10 +63,8 @@ fn written_options(attributes: &[Attribute]) -> Vec<RuleSyntax> {
 /// Returns the type in `#[garde(context(Type))]` or `#[garde(context(Type as name))]`.
 pub(crate) fn context(attributes: &[Attribute]) -> Option<syn::Path> {
     let option = written_options(attributes).into_iter().find(|option| option.name == "context")?;
-    syn::parse2(
-        option.arguments.into_iter().take_while(|token| token.to_string() != "as").collect(),
-    )
-    .ok()
+    let type_tokens = option.arguments.into_iter().take_while(|token| token.to_string() != "as");
+    syn::parse2(type_tokens.collect()).ok()
 }
 
 /// Returns the effect of the `#[garde(…)]` attributes of a struct or enum.

@@ -27,21 +27,27 @@ pub(super) fn read(attribute: &Attribute) -> Result<IdempotencyKey, Finding> {
             }
             Ok(())
         });
-        parsed.map_err(|_| {
-            Finding::over(attribute, "`#[idempotency_key]` takes `required` and `keep`", "")
-                .with_help(
-                    "write `#[idempotency_key(required, keep = \"30d\")]`, or leave either out",
-                )
-        })?;
+        if parsed.is_err() {
+            let message = "`#[idempotency_key]` takes `required` and `keep`";
+            let help = "write `#[idempotency_key(required, keep = \"30d\")]`, or leave either out";
+            return Err(Finding::over(attribute, message, "").with_help(help));
+        }
     }
-    let Some(text) = keep else {
-        return Ok(IdempotencyKey { required, keep: IdempotencyKey::DEFAULT_RETENTION });
+
+    let keep = match keep {
+        Some(text) => retention(&text)?,
+        None => IdempotencyKey::DEFAULT_RETENTION,
     };
-    let keep = doudou_text::parse_duration(&text.value());
-    let keep =
-        keep.filter(|keep| (MIN_RETENTION..=MAX_RETENTION).contains(keep)).ok_or_else(|| {
-            let message = "`keep` must be a duration from `1s` to `3650d`";
-            Finding::new(text.span(), message, "").with_help("write `keep = \"30d\"`")
-        })?;
     Ok(IdempotencyKey { required, keep })
+}
+
+/// Parses the value of `keep`.
+fn retention(text: &LitStr) -> Result<Duration, Finding> {
+    match doudou_text::parse_duration(&text.value()) {
+        Some(keep) if (MIN_RETENTION..=MAX_RETENTION).contains(&keep) => Ok(keep),
+        _ => {
+            let message = "`keep` must be a duration from `1s` to `3650d`";
+            Err(Finding::new(text.span(), message, "").with_help("write `keep = \"30d\"`"))
+        }
+    }
 }

@@ -21,6 +21,7 @@ use syn::{Attribute, LitInt, LitStr, Meta};
 
 use super::attribute_table::{Spec, misplaced, spec, suggest};
 use super::finding::Finding;
+use super::habits::Habit;
 use crate::model::names::is_token;
 use crate::model::{PathError, PathTemplate, Verb};
 
@@ -296,21 +297,20 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         let message = format!("`#[{name}]` isn't supported on {target}");
         return Some(Finding::new(attribute.path().span(), message, "").with_help(help));
     }
+
     let suggestion = suggest(ATTRIBUTES, &name, &target)?;
-    // Too many attributes of other derives are near `body`, such as `code`.
-    if (target, suggestion) == (Target::Variant, "body") {
+    if is_rustc(&name) {
         return None;
     }
-    let finding = Finding::new(
-        attribute.path().span(),
-        format!("unknown attribute `#[{name}]`"),
-        format!("did you mean `{suggestion}`?"),
-    );
-    let finding = match super::habits::Habit::find(&format!("#{name}")) {
-        Some(habit) => finding.with_help(format!("if it is another framework's, {}", habit.cure)),
-        None => finding,
-    };
-    (!is_rustc(&name)).then_some(finding)
+    // Too many attributes of other derives are spelled almost like `body`, such as `code`.
+    if target == Target::Variant && suggestion == "body" {
+        return None;
+    }
+    let help = Habit::find(&format!("#{name}"))
+        .map(|habit| format!("if it is another framework's, {}", habit.cure));
+    let message = format!("unknown attribute `#[{name}]`");
+    let label = format!("did you mean `{suggestion}`?");
+    Some(Finding { help, ..Finding::new(attribute.path().span(), message, label) })
 }
 
 /// Suggests the feature that a misplaced attribute was probably meant to be.
@@ -358,14 +358,7 @@ fn is_rustc(name: &str) -> bool {
 
 /// Parses a route attribute such as `#[get("/path")]`.
 pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding> {
-    let text: LitStr = attribute.parse_args().map_err(|_| {
-        let name = verb.as_str().to_lowercase();
-        if matches!(&example::options(attribute)[..], [path, _, ..] if path[0].to_string().starts_with('"')) {
-            return super::habits::Habit::named("wrap").finding(attribute, format_args!("#[{name}]"));
-        }
-        Finding::over(attribute, format!("`#[{name}]` needs its path as one string literal"), "")
-            .with_help(format!("write `#[{name}(\"/users/{{id}}\")]`"))
-    })?;
+    let text: LitStr = attribute.parse_args().map_err(|_| invalid_route(attribute, verb))?;
     let span = text.span();
     let finding = |problem: PathError| {
         let finding = Finding::new(span, problem.message, "").within(problem.range);
@@ -377,21 +370,40 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
     Ok(Route { verb, path, span, warning })
 }
 
+/// Returns the error for a route attribute whose arguments aren't a single string literal.
+fn invalid_route(attribute: &Attribute, verb: Verb) -> Finding {
+    let name = verb.as_str().to_lowercase();
+    // Options after the path, as in `#[get("/users", wrap = "Auth")]`, are another framework's.
+    if let [path, _, ..] = &example::options(attribute)[..]
+        && path[0].to_string().starts_with('"')
+    {
+        return Habit::named("wrap").finding(attribute, format_args!("#[{name}]"));
+    }
+    Finding::over(attribute, format!("`#[{name}]` needs its path as one string literal"), "")
+        .with_help(format!("write `#[{name}(\"/users/{{id}}\")]`"))
+}
+
 /// Parses an attribute such as `#[status(201)]`. Fails if the status is outside `allowed`.
 pub(crate) fn status(
     attribute: &Attribute,
     allowed: std::ops::RangeInclusive<u16>,
 ) -> Result<u16, Finding> {
-    let number = attribute.parse_args().and_then(|number: LitInt| number.base10_parse());
-    number.ok().filter(|status| allowed.contains(status)).ok_or_else(|| {
-        let least = allowed.start();
-        let most = allowed.end();
-        let message = format!("`#[status]` here takes a number from {least} to {most}");
-        let is_constant = super::inspect::words(attribute).contains("StatusCode");
-        let number = is_constant.then_some("write the constant's number, such as 201 or 404");
-        let help = number.or_else(|| statuses::help(attribute)).map(str::to_owned);
-        Finding { help, ..Finding::over(attribute, message, "") }
-    })
+    if let Ok(number) = attribute.parse_args::<LitInt>()
+        && let Ok(status) = number.base10_parse::<u16>()
+        && allowed.contains(&status)
+    {
+        return Ok(status);
+    }
+
+    let least = allowed.start();
+    let most = allowed.end();
+    let message = format!("`#[status]` here takes a number from {least} to {most}");
+    let help = if super::inspect::words(attribute).contains("StatusCode") {
+        Some("write the constant's number, such as 201 or 404")
+    } else {
+        statuses::help(attribute)
+    };
+    Err(Finding { help: help.map(str::to_owned), ..Finding::over(attribute, message, "") })
 }
 
 /// Parses `#[default(20)]`.
@@ -409,29 +421,21 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
         return Ok(None);
     }
     let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
-    let bad = |span| {
-        let mut tokens =
-            attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone());
-        let help = tokens.find_map(|token| match (&*token.to_string(), &*name) {
-            ("default", _) => Some("give the parameter a separate `#[default(…)]`".to_owned()),
-            ("explode" | "style" | "delimiter", "query" | "form") => {
-                Some(format!("for a list in one value, write `#[{name}(separator = \",\")]`"))
-            }
-            _ => None,
-        });
-        let help = help.unwrap_or_else(|| {
-            format!("write `#[{name}(\"x\")]`, or `#[{name}]` to use the parameter's own name")
-        });
-        Finding::new(span, format!("`#[{name}]` takes a name in quotes"), "").with_help(help)
+    let Ok(text) = attribute.parse_args::<LitStr>() else {
+        let message = format!("`#[{name}]` takes a name in quotes");
+        let help = wire_name_help(attribute, &name);
+        return Err(Finding::new(attribute.span(), message, "").with_help(help));
     };
-    let text: LitStr = attribute.parse_args().map_err(|_| bad(attribute.span()))?;
+
     let value = text.value();
     if value.is_empty() {
-        let finding = bad(text.span());
-        return Err(Finding { message: format!("the name in `#[{name}]` is empty"), ..finding });
+        let message = format!("the name in `#[{name}]` is empty");
+        let help = wire_name_help(attribute, &name);
+        return Err(Finding::new(text.span(), message, "").with_help(help));
     }
-    let illegal = value.chars().find(|c| !is_token(&c.to_string()));
-    if let Some(illegal) = illegal.filter(|_| name == "header" || name == "cookie") {
+    if (name == "header" || name == "cookie")
+        && let Some(illegal) = value.chars().find(|c| !is_token(&c.to_string()))
+    {
         let what = match illegal {
             ' ' => "a space".to_owned(),
             other => format!("`{}`", other.escape_debug()),
@@ -442,6 +446,26 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
         );
     }
     Ok(Some((value, text.span())))
+}
+
+/// Suggests a fix for the arguments of a location attribute. `name` is that of the attribute.
+fn wire_name_help(attribute: &Attribute, name: &str) -> String {
+    if let Meta::List(list) = &attribute.meta {
+        for token in list.tokens.clone() {
+            match (&*token.to_string(), name) {
+                ("default", _) => {
+                    return "give the parameter a separate `#[default(…)]`".to_owned();
+                }
+                ("explode" | "style" | "delimiter", "query" | "form") => {
+                    return format!(
+                        "for a list in one value, write `#[{name}(separator = \",\")]`"
+                    );
+                }
+                _ => {}
+            }
+        }
+    }
+    format!("write `#[{name}(\"x\")]`, or `#[{name}]` to use the parameter's own name")
 }
 
 /// The table of all attributes as Markdown, for the reference.

@@ -29,8 +29,8 @@ pub(crate) struct OperationSyntax {
     pub(crate) callers: Option<Vec<String>>,
     /// Span of `#[callers]`.
     pub(crate) callers_at: Option<Span>,
-    /// Span of the own `#[expose]` or `#[callers]`.
-    reach_at: Option<Span>,
+    /// Span of the last `#[expose]` or `#[callers]` on the item itself, without inherited ones.
+    expose_or_callers_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) exposure: Option<Exposure>,
     pub(crate) envelope: Option<EnvelopeSyntax>,
@@ -58,9 +58,10 @@ impl OperationSyntax {
         parsed
     }
 
+    /// Parses one attribute called `name`. Attributes with other purposes are ignored.
     fn take(&mut self, name: &str, attribute: &Attribute) -> Result<(), Finding> {
         if matches!(name, "expose" | "callers") {
-            self.reach_at = Some(attribute.span());
+            self.expose_or_callers_at = Some(attribute.span());
         }
         match name {
             "security" => {
@@ -95,22 +96,7 @@ impl OperationSyntax {
             }
             "envelope" => once(&mut self.envelope, attribute, super::envelope::read(attribute)?),
             "expose" => once(&mut self.exposure, attribute, super::expose::read(attribute)?),
-            "annotation" => {
-                for (key, value) in pairs(attribute)? {
-                    let name = ident_text(&key);
-                    if self.annotations.iter().any(|(known, _)| *known == name) {
-                        let message = format!("`{name}` is given twice");
-                        return Err(Finding::new(key.span(), message, ""));
-                    }
-                    let text = value.value();
-                    if let Some(instead) = annotation::refusal(&name, &text) {
-                        let message = format!("`{name}` is `{text}`, but must be {instead}");
-                        return Err(Finding::new(value.span(), message, ""));
-                    }
-                    self.annotations.push((name, text));
-                }
-                Ok(())
-            }
+            "annotation" => self.take_annotations(attribute),
             "grpc" => match &attribute.meta {
                 Meta::List(list) if list.tokens.to_string() == "skip" => {
                     self.skips_grpc = true;
@@ -128,6 +114,23 @@ impl OperationSyntax {
             },
             _ => Ok(()),
         }
+    }
+
+    fn take_annotations(&mut self, attribute: &Attribute) -> Result<(), Finding> {
+        for (key, value) in pairs(attribute)? {
+            let name = ident_text(&key);
+            if self.annotations.iter().any(|(known, _)| *known == name) {
+                let message = format!("`{name}` is given twice");
+                return Err(Finding::new(key.span(), message, ""));
+            }
+            let text = value.value();
+            if let Some(instead) = annotation::refusal(&name, &text) {
+                let message = format!("`{name}` is `{text}`, but must be {instead}");
+                return Err(Finding::new(value.span(), message, ""));
+            }
+            self.annotations.push((name, text));
+        }
+        Ok(())
     }
 
     /// Merges a method's attributes with those of its trait, `inherited`.
@@ -152,15 +155,19 @@ impl OperationSyntax {
     /// Rejects `#[roles]` and `#[scopes]` without `#[security]`, and `#[callers]` with `#[expose]`.
     pub(crate) fn check(&self, findings: &mut Vec<Finding>) {
         let is_exposed = self.exposure.is_some_and(|exposure| exposure != Exposure::Private);
-        if let Some(span) = self.reach_at.filter(|_| is_exposed && self.callers.is_some()) {
+        if is_exposed
+            && self.callers.is_some()
+            && let Some(span) = self.expose_or_callers_at
+        {
             let message = "a method with `#[callers]` can't be public";
             let help = "give it `#[expose(false)]`, or put each attribute only on its own methods";
             findings.push(Finding::new(span, message, "").with_help(help));
         }
-        let open = self.security.as_ref().is_none_or(Vec::is_empty);
+
+        let is_unauthenticated = self.security.as_ref().is_none_or(Vec::is_empty);
         for (span, kind) in [(self.roles_at, "role"), (self.scopes_at, "scope")] {
             let Some(span) = span else { continue };
-            if open {
+            if is_unauthenticated {
                 let message = format!(
                     "`#[{kind}s]` needs `#[security]`: unauthenticated callers have no {kind}s"
                 );
@@ -179,6 +186,7 @@ impl OperationSyntax {
     }
 }
 
+/// Stores the value of an attribute, and fails if `place` had one already.
 fn once<T>(place: &mut Option<T>, attribute: &Attribute, value: T) -> Result<(), Finding> {
     match place.replace(value) {
         None => Ok(()),
@@ -188,8 +196,10 @@ fn once<T>(place: &mut Option<T>, attribute: &Attribute, value: T) -> Result<(),
 
 /// Parses the single non-blank string of an attribute such as `#[tag("accounts")]`.
 fn text(attribute: &Attribute) -> Result<String, Finding> {
-    let text = attribute.parse_args::<LitStr>().ok().map(|text| text.value());
-    text.filter(|text| !text.trim().is_empty()).ok_or_else(|| in_quotes(attribute, "a string"))
+    match attribute.parse_args::<LitStr>().map(|text| text.value()) {
+        Ok(text) if !text.trim().is_empty() => Ok(text),
+        _ => Err(in_quotes(attribute, "a string")),
+    }
 }
 
 /// Reads `#[roles("ADMIN", "OPERATOR")]`.
@@ -197,10 +207,11 @@ fn texts(attribute: &Attribute) -> Result<Vec<String>, Finding> {
     let texts = attribute.parse_args_with(Punctuated::<LitStr, Token![,]>::parse_terminated);
     let texts: Vec<String> = texts.iter().flatten().map(LitStr::value).collect();
     let is_valid = !texts.is_empty() && texts.iter().all(|text| !text.trim().is_empty());
-    is_valid.then_some(texts).ok_or_else(|| in_quotes(attribute, "names"))
+    if is_valid { Ok(texts) } else { Err(in_quotes(attribute, "names")) }
 }
 
-/// Reads `#[scopes("books:read", "books:write")]`. RFC 6749, section 3.3, has the characters.
+/// Reads `#[scopes("books:read", "books:write")]`. The legal characters are those of RFC 6749,
+/// section 3.3.
 fn scopes(attribute: &Attribute) -> Result<Vec<String>, Finding> {
     let scopes = texts(attribute)?;
     let is_legal = |c: char| c.is_ascii_graphic() && c != '"' && c != '\\';
@@ -318,55 +329,53 @@ fn scheme(SchemeSyntax { name, key }: &SchemeSyntax) -> Result<Scheme, Finding> 
         ("basic", None) => Ok(Scheme::Basic),
         ("bearer", None) => Ok(Scheme::Bearer),
         ("bearer", Some((key, prefix))) if key == "prefix" => prefixed(prefix),
-        ("api_key", Some((place, key))) => {
-            let places = ["header", "query", "cookie"];
-            let written = ident_text(place);
-            let Some(place) = places.into_iter().find(|known| *known == written) else {
-                let finding = Finding::new(
-                    place.span(),
-                    format!("an API key can't be sent in a `{written}`"),
-                    "",
-                );
-                return Err(finding.with_help("write `header`, `query` or `cookie`"));
-            };
-            let name = key.value();
-            if name.is_empty() || (place != "query" && !is_token(&name)) {
-                return Err(Finding::new(
-                    key.span(),
-                    format!("this isn't a valid {place} name"),
-                    "",
-                ));
-            }
-            Ok(Scheme::ApiKey { place, name })
-        }
+        ("api_key", Some((place, key))) => api_key(place, key),
         ("api_key", None) => Err(Finding::new(name.span(), "`api_key` needs a location", "")
             .with_help("write `api_key(header = \"X-Api-Key\")`")),
-        ("basic" | "bearer", Some((place, _))) => Err(Finding::new(
-            place.span(),
-            format!("`{text}` always uses the `Authorization` header"),
-            "",
-        )
-        .with_help(format!(
-            "write `{text}`, or `bearer(prefix = \"Token\")` for another scheme name"
-        ))),
+        ("basic" | "bearer", Some((place, _))) => {
+            let message = format!("`{text}` always uses the `Authorization` header");
+            let help =
+                format!("write `{text}`, or `bearer(prefix = \"Token\")` for another scheme name");
+            Err(Finding::new(place.span(), message, "").with_help(help))
+        }
         ("none", _) => Err(Finding::new(name.span(), "`none` takes no arguments", "")),
         _ => {
-            let suggestion = closest(&text, ["basic", "bearer", "api_key", "none"]);
-            let finding =
-                Finding::new(name.span(), format!("`{text}` isn't an authentication scheme"), "");
-            Err(finding.with_help(suggestion.map_or_else(
-                || "expected one of `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
-                |suggestion| format!("did you mean `{suggestion}`?"),
-            )))
+            let message = format!("`{text}` isn't an authentication scheme");
+            let help = match closest(&text, ["basic", "bearer", "api_key", "none"]) {
+                Some(suggestion) => format!("did you mean `{suggestion}`?"),
+                None => "expected one of `basic`, `bearer`, `api_key(…)` and `none`".to_owned(),
+            };
+            Err(Finding::new(name.span(), message, "").with_help(help))
         }
     }
 }
 
+/// Reads the argument in `api_key(header = "X-Api-Key")`.
+fn api_key(place: &Ident, key: &LitStr) -> Result<Scheme, Finding> {
+    let places = ["header", "query", "cookie"];
+    let written = ident_text(place);
+    let Some(place) = places.into_iter().find(|known| *known == written) else {
+        let message = format!("an API key can't be sent in a `{written}`");
+        let help = "write `header`, `query` or `cookie`";
+        return Err(Finding::new(place.span(), message, "").with_help(help));
+    };
+
+    let name = key.value();
+    if name.is_empty() || (place != "query" && !is_token(&name)) {
+        return Err(Finding::new(key.span(), format!("this isn't a valid {place} name"), ""));
+    }
+    Ok(Scheme::ApiKey { place, name })
+}
+
 /// Reads `#[limit("10MiB")]` or `#[limit(4096)]`: a number of bytes.
 pub(crate) fn limit(attribute: &Attribute) -> Result<u64, Finding> {
-    let number = attribute.parse_args::<LitInt>().and_then(|number| number.base10_parse::<u64>());
-    let text = attribute.parse_args::<LitStr>().map(|text| text.value());
-    let bytes = number.ok().or_else(|| doudou_text::parse_size(&text.ok()?));
+    let bytes = if let Ok(number) = attribute.parse_args::<LitInt>() {
+        number.base10_parse::<u64>().ok()
+    } else if let Ok(text) = attribute.parse_args::<LitStr>() {
+        doudou_text::parse_size(&text.value())
+    } else {
+        None
+    };
     bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
         Finding::over(attribute, "`#[limit]` takes a number of bytes", "")
             .with_help("write `#[limit(\"10MiB\")]`; the units are B, KiB, MiB, GiB, kB, MB and GB")

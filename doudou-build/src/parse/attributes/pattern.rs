@@ -1,5 +1,8 @@
 //! Translates patterns from the syntax of the `regex` crate to ECMA-262, which JSON Schema uses.
 
+use std::iter::Peekable;
+use std::str::Chars;
+
 /// A construct without an ECMA-262 equivalent, and a suggested replacement.
 pub(crate) type Untranslatable = (String, Option<&'static str>);
 
@@ -8,47 +11,14 @@ pub(crate) fn to_ecma(pattern: &str) -> Result<String, Untranslatable> {
     let mut out = String::with_capacity(pattern.len());
     let mut chars = pattern.chars().peekable();
     let mut in_class = false;
-    let other = |what: String| Err((what, None));
     while let Some(c) = chars.next() {
         match c {
-            '\\' => {
-                let Some(next) = chars.next() else { return other("\\".into()) };
-                match next {
-                    'd' | 'D' | 'w' | 'W' | 'b' | 'B' => {
-                        let instead = match next {
-                            'd' => Some("[0-9]"),
-                            'D' => Some("[^0-9]"),
-                            'w' => Some("[0-9A-Za-z_]"),
-                            'W' => Some("[^0-9A-Za-z_]"),
-                            _ => None,
-                        };
-                        return Err((format!("\\{next}"), instead));
-                    }
-                    'p' | 'P' => {
-                        let rest: String = chars.clone().take_while(|c| *c != '}').collect();
-                        let category = rest.strip_prefix('{').unwrap_or_default();
-                        let is_category = matches!(category.len(), 1 | 2)
-                            && category.bytes().all(|b| b.is_ascii_alphabetic());
-                        if !is_category {
-                            return other(format!("\\{next}{rest}}}"));
-                        }
-                        out.extend(['\\', next]);
-                        for _ in 0..rest.len() + 1 {
-                            out.extend(chars.next());
-                        }
-                    }
-                    // The escapes that the `u` flag allows. `\s` differs in only two rare
-                    // characters.
-                    's' | 'S' | 't' | 'n' | 'r' | 'f' | 'v' | '^' | '$' | '\\' | '.' | '*'
-                    | '+' | '?' | '(' | ')' | '[' | ']' | '{' | '}' | '|' | '/' => {
-                        out.extend(['\\', next]);
-                    }
-                    '-' if in_class => out.push_str("\\-"),
-                    next if next.is_ascii_punctuation() => out.push(next),
-                    next => return other(format!("\\{next}")),
-                }
+            '\\' if in_class && chars.peek() == Some(&'-') => {
+                chars.next();
+                out.push_str("\\-");
             }
-            '[' if in_class => return other("a class in a class".into()),
+            '\\' => translate_escape(&mut chars, &mut out)?,
+            '[' if in_class => return Err(unsupported("a class in a class")),
             '[' => {
                 in_class = true;
                 out.push('[');
@@ -65,43 +35,95 @@ pub(crate) fn to_ecma(pattern: &str) -> Result<String, Untranslatable> {
                 in_class = false;
                 out.push(']');
             }
+            // The set operations `&&`, `--` and `~~`.
             '&' | '-' | '~' if in_class && chars.peek() == Some(&c) => {
-                return other(format!("{c}{c}"));
+                return Err(unsupported(&format!("{c}{c}")));
             }
             '.' if !in_class => out.push_str("[^\\n]"),
             '(' if !in_class && chars.peek() == Some(&'?') => {
-                let rest: String = chars.clone().take(2).collect();
-                match &*rest {
-                    "?:" | "?<" => {}
-                    "?P" => {
-                        // ECMA-262 writes named groups without the `P`.
-                        chars.next();
-                        chars.next();
-                        out.push_str("(?");
-                        continue;
-                    }
-                    _ => return other(format!("({rest}")),
-                }
-                out.push('(');
+                translate_group(&mut chars, &mut out)?;
             }
             ']' => out.push_str("\\]"),
-            '{' if !in_class => {
-                let count: String = chars.clone().take_while(|c| *c != '}').collect();
-                let is_count = count.starts_with(|c: char| c.is_ascii_digit())
-                    && count.bytes().all(|b| b.is_ascii_digit() || b == b',');
-                if !is_count {
-                    return other("{".into());
-                }
-                out.push('{');
-                for _ in 0..=count.len() {
-                    out.extend(chars.next());
-                }
-            }
+            '{' if !in_class => translate_repetition(&mut chars, &mut out)?,
             '}' if !in_class => out.push_str("\\}"),
             c => out.push(c),
         }
     }
-    if in_class { other("[".into()) } else { Ok(out) }
+    if in_class { Err(unsupported("[")) } else { Ok(out) }
+}
+
+/// Returns the error for a construct that has no suggested replacement.
+fn unsupported(construct: &str) -> Untranslatable {
+    (construct.to_owned(), None)
+}
+
+/// Translates an escape whose backslash has been read.
+fn translate_escape(
+    chars: &mut Peekable<Chars<'_>>,
+    out: &mut String,
+) -> Result<(), Untranslatable> {
+    let Some(escaped) = chars.next() else { return Err(unsupported("\\")) };
+    match escaped {
+        // These match all of Unicode in `regex`, but only ASCII in ECMA-262.
+        'd' => return Err(("\\d".to_owned(), Some("[0-9]"))),
+        'D' => return Err(("\\D".to_owned(), Some("[^0-9]"))),
+        'w' => return Err(("\\w".to_owned(), Some("[0-9A-Za-z_]"))),
+        'W' => return Err(("\\W".to_owned(), Some("[^0-9A-Za-z_]"))),
+        'p' | 'P' => {
+            let rest: String = chars.clone().take_while(|c| *c != '}').collect();
+            let category = rest.strip_prefix('{').unwrap_or_default();
+            let is_category = matches!(category.len(), 1 | 2)
+                && category.bytes().all(|b| b.is_ascii_alphabetic());
+            if !is_category {
+                return Err(unsupported(&format!("\\{escaped}{rest}}}")));
+            }
+            out.extend(['\\', escaped]);
+            // Copy the category with both of its braces.
+            out.extend(chars.take(rest.len() + 1));
+        }
+        // The escapes that the `u` flag allows. `\s` differs in only two rare characters.
+        's' | 'S' | 't' | 'n' | 'r' | 'f' | 'v' | '^' | '$' | '\\' | '.' | '*' | '+' | '?'
+        | '(' | ')' | '[' | ']' | '{' | '}' | '|' | '/' => out.extend(['\\', escaped]),
+        _ if escaped.is_ascii_punctuation() => out.push(escaped),
+        _ => return Err(unsupported(&format!("\\{escaped}"))),
+    }
+    Ok(())
+}
+
+/// Translates the start of a group that begins with `(?`. Only its `(` has been read.
+fn translate_group(
+    chars: &mut Peekable<Chars<'_>>,
+    out: &mut String,
+) -> Result<(), Untranslatable> {
+    let kind: String = chars.clone().take(2).collect();
+    match &*kind {
+        "?:" | "?<" => out.push('('),
+        "?P" => {
+            // ECMA-262 writes named groups without the `P`.
+            chars.next();
+            chars.next();
+            out.push_str("(?");
+        }
+        _ => return Err(unsupported(&format!("({kind}"))),
+    }
+    Ok(())
+}
+
+/// Translates a repetition such as `{1,3}`, whose `{` has been read.
+fn translate_repetition(
+    chars: &mut Peekable<Chars<'_>>,
+    out: &mut String,
+) -> Result<(), Untranslatable> {
+    let count: String = chars.clone().take_while(|c| *c != '}').collect();
+    let is_count = count.starts_with(|c: char| c.is_ascii_digit())
+        && count.bytes().all(|b| b.is_ascii_digit() || b == b',');
+    if !is_count {
+        return Err(unsupported("{"));
+    }
+    out.push('{');
+    // Copy the count and the closing brace.
+    out.extend(chars.take(count.len() + 1));
+    Ok(())
 }
 
 #[cfg(test)]

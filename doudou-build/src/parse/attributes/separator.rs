@@ -43,6 +43,7 @@ fn is(token: &TokenTree, text: &str) -> bool {
     token.to_string() == text
 }
 
+/// Returns the attribute `list` with other arguments. Without any, it loses its parentheses.
 fn with_arguments(list: &syn::MetaList, mut tokens: Vec<TokenTree>) -> Meta {
     tokens.pop_if(|last| is(last, ","));
     if tokens.is_empty() {

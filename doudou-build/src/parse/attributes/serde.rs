@@ -134,16 +134,20 @@ impl RenameRule {
 
 /// Converts to Pascal case like serde, which capitalizes only ASCII letters.
 fn pascal(name: &str) -> String {
-    let words = name.split('_').flat_map(|word| {
+    let mut out = String::new();
+    for word in name.split('_') {
         let mut chars = word.chars();
-        chars.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(chars)
-    });
-    words.collect()
+        let Some(first) = chars.next() else { continue };
+        out.push(first.to_ascii_uppercase());
+        out.push_str(chars.as_str());
+    }
+    out
 }
 
 fn lower_first(name: &str) -> String {
     let mut chars = name.chars();
-    chars.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(chars).collect()
+    let Some(first) = chars.next() else { return String::new() };
+    format!("{}{}", first.to_ascii_lowercase(), chars.as_str())
 }
 
 fn snake(name: &str) -> String {
@@ -217,34 +221,7 @@ fn read_extension(
     let span = last.ident.span();
     match (&*name, on) {
         ("serde_as", On::Container) => {}
-        ("serde_as", On::Field) => {
-            let mut no_default = false;
-            // `serde_with` reports syntax errors itself.
-            let _ = attribute.parse_nested_meta(|meta| {
-                if meta.path.is_ident("no_default") {
-                    no_default = true;
-                    return skip_value(&meta);
-                }
-                let adapter = meta.value()?.parse::<LitStr>()?.value();
-                let outer = adapter.split('<').next().unwrap_or_default().trim();
-                if outer == "_" {
-                    return Ok(());
-                }
-                read.has_adapter = true;
-                if meta.path.is_ident("deserialize_as") {
-                    read.format.get_or_insert_with(|| adapter.clone());
-                } else {
-                    read.format = Some(adapter.clone());
-                    read.serializer = Some(span);
-                }
-                if !meta.path.is_ident("serialize_as") {
-                    read.deserializer = Some(span);
-                    read.implied_default = outer.rsplit("::").next() == Some("Option");
-                }
-                Ok(())
-            });
-            read.implied_default &= !no_default;
-        }
+        ("serde_as", On::Field) => read_serde_as(attribute, span, read),
         ("skip_serializing_none", On::Container) => read.skip_none = Some(span),
         _ if name.starts_with("serde_") || (name == "apply" && mentions_serde(attribute)) => {
             let message =
@@ -256,10 +233,46 @@ fn read_extension(
     }
 }
 
+/// Parses `#[serde_as(…)]` on a field. `span` is that of the attribute's name.
+fn read_serde_as(attribute: &Attribute, span: Span, read: &mut SerdeAttributes) {
+    let mut no_default = false;
+    // `serde_with` reports syntax errors itself.
+    let _ = attribute.parse_nested_meta(|meta| {
+        if meta.path.is_ident("no_default") {
+            no_default = true;
+            return skip_value(&meta);
+        }
+        let adapter = meta.value()?.parse::<LitStr>()?.value();
+        let outer = adapter.split('<').next().unwrap_or_default().trim();
+        // `_` stands for the type's own format.
+        if outer == "_" {
+            return Ok(());
+        }
+
+        let serializes = !meta.path.is_ident("deserialize_as");
+        let deserializes = !meta.path.is_ident("serialize_as");
+        read.has_adapter = true;
+        if serializes {
+            read.format = Some(adapter.clone());
+            read.serializer = Some(span);
+        }
+        if deserializes {
+            read.format.get_or_insert_with(|| adapter.clone());
+            read.deserializer = Some(span);
+            read.implied_default = outer.rsplit("::").next() == Some("Option");
+        }
+        Ok(())
+    });
+    if no_default {
+        read.implied_default = false;
+    }
+}
+
 fn mentions_serde(attribute: &Attribute) -> bool {
     quote::quote!(#attribute).to_string().contains("serde")
 }
 
+/// Parses one option of `#[serde(…)]`.
 fn read_one(
     meta: &ParseNestedMeta<'_>,
     on: On,

@@ -19,12 +19,14 @@ pub(crate) fn help(attribute: &Attribute) -> Option<&'static str> {
     let numbers = attribute
         .parse_args_with(Punctuated::<LitInt, Token![,]>::parse_separated_nonempty)
         .ok()?;
-    match numbers.first()?.base10_parse().ok()? {
-        _ if numbers.len() > 1 => Some(SEVERAL_HELP),
-        status if ERRORS.contains(&status) => Some(ERROR_HELP),
-        status if RESULTS.contains(&status) => {
-            Some("declare a success or a redirect as a variant of a result enum")
-        }
-        _ => None,
+    let status: u16 = numbers.first()?.base10_parse().ok()?;
+    if numbers.len() > 1 {
+        Some(SEVERAL_HELP)
+    } else if ERRORS.contains(&status) {
+        Some(ERROR_HELP)
+    } else if RESULTS.contains(&status) {
+        Some("declare a success or a redirect as a variant of a result enum")
+    } else {
+        None
     }
 }

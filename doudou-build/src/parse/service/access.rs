@@ -17,74 +17,93 @@ fn quoted<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
 }
 
 impl Types<'_> {
+    /// Reports the methods that lack a guard which other methods have, or that weaken one of the
+    /// trait's guards.
     pub(super) fn check_access(&mut self, module: ModuleId, item: &ItemTrait, methods: &[Method]) {
+        let trait_span = self.modules.span(module, item.ident.span());
         let mut inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
         let grant = inherited.roles.iter().chain(&inherited.scopes).flatten().next().cloned();
         // A comment above the trait names the scopes that its methods may replace.
-        let kept = self.modules.sources.keep_comments(self.modules.span(module, item.ident.span()));
+        let kept = self.modules.sources.keep_comments(trait_span);
         if let Some(scopes) = &mut inherited.scopes {
             scopes.retain(|scope| !kept.iter().any(|comment| comment.has(scope)));
         }
+        self.warn_of_annotations(trait_span, &inherited);
+
         let by_span: HashMap<_, _> = methods.iter().map(|method| (method.span, method)).collect();
         let guarded =
             methods.iter().find(|method| !method.security.is_empty() || !method.callers.is_empty());
         let scoped =
             methods.iter().find(|method| method.accepts_keys() && !method.scopes.is_empty());
-        self.warn_of_annotations(self.modules.span(module, item.ident.span()), &inherited);
         for member in &item.items {
             let TraitItem::Fn(function) = member else { continue };
             let span = self.modules.span(module, function.sig.ident.span());
             let Some(method) = by_span.get(&span) else { continue };
-            let own = OperationSyntax::read(&function.attrs, &mut Vec::new());
-            if let Some(other) = guarded
-                && own.security.is_none()
+            let written = OperationSyntax::read(&function.attrs, &mut Vec::new());
+
+            if let Some(guarded) = guarded
+                && written.security.is_none()
                 && inherited.security.is_none()
                 && method.callers.is_empty()
             {
-                let message = format!(
-                    "`{}` has no `#[security]`, unlike `{}`, so anyone can call it",
-                    method.name, other.name
-                );
-                let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
-                            for public access";
-                // The edition accepts no comment in place of the attribute.
-                let found = if self.options.has_edition {
-                    Diagnostic::error(message, span, "")
-                } else {
-                    self.refusal(message, span).about("security").unless_named()
-                };
-                self.modules.diagnostics.push(found.with_help(help));
+                self.report_missing_security(method, guarded);
             }
-            for (at, message, help) in widenings(method, &own, &inherited, grant.as_deref()) {
+            for Widening { at, message, help } in
+                widenings(method, &written, &inherited, grant.as_deref())
+            {
                 let at = at.map_or(span, |at| self.modules.span(module, at));
                 self.push_unless_kept(self.refusal(message, at).with_help(help));
             }
-            // With the edition, `Sessions` refuses these keys. Other code can't be made to.
-            if let Some(other) = scoped
+            if let Some(scoped) = scoped
                 && method.accepts_keys()
                 && method.scopes.is_empty()
-                && !(self.options.has_edition && self.options.has_logins)
             {
-                let message = format!(
-                    "`{}` has no `#[scopes]`, so an API key that is meant only for `{}` passes it too",
-                    method.name, other.name
-                );
-                let mut help =
-                    "give it `#[scopes(…)]`, or a `#[security]` without API keys".to_owned();
-                if self.options.has_logins {
-                    help += "; with doudou's edition, such a key always gets a 403 here";
-                }
-                self.push_unless_kept(
-                    Diagnostic::warning(message, span, "").about("scopes").with_help(help),
-                );
+                self.warn_of_missing_scopes(method, scoped);
             }
-            self.warn_of_annotations(span, &own);
+            self.warn_of_annotations(span, &written);
         }
     }
 
+    /// Reports that `method` is public without saying so, while `guarded` isn't public.
+    fn report_missing_security(&mut self, method: &Method, guarded: &Method) {
+        let message = format!(
+            "`{}` has no `#[security]`, unlike `{}`, so anyone can call it",
+            method.name, guarded.name
+        );
+        let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
+                    for public access";
+        // The edition accepts no comment in place of the attribute.
+        let diagnostic = if self.options.has_edition {
+            Diagnostic::error(message, method.span, "")
+        } else {
+            self.refusal(message, method.span).about("security").unless_named()
+        };
+        self.modules.diagnostics.push(diagnostic.with_help(help));
+    }
+
+    /// Warns that `method` accepts an API key whose scopes are meant only for `scoped`.
+    fn warn_of_missing_scopes(&mut self, method: &Method, scoped: &Method) {
+        // With the edition, `Sessions` refuses these keys. Other code can't be made to.
+        if self.options.has_edition && self.options.has_logins {
+            return;
+        }
+
+        let message = format!(
+            "`{}` has no `#[scopes]`, so an API key that is meant only for `{}` passes it too",
+            method.name, scoped.name
+        );
+        let mut help = "give it `#[scopes(…)]`, or a `#[security]` without API keys".to_owned();
+        if self.options.has_logins {
+            help += "; with doudou's edition, such a key always gets a 403 here";
+        }
+        self.push_unless_kept(
+            Diagnostic::warning(message, method.span, "").about("scopes").with_help(help),
+        );
+    }
+
     /// Warns of annotations that look like guards.
-    fn warn_of_annotations(&mut self, span: Span, own: &OperationSyntax) {
-        for (key, _) in &own.annotations {
+    fn warn_of_annotations(&mut self, span: Span, operation: &OperationSyntax) {
+        for (key, _) in &operation.annotations {
             let plural = format!("{}s", key.trim_end_matches('s'));
             if matches!(&*plural, "roles" | "scopes") {
                 let message = format!("`#[annotation({key} = …)]` restricts no caller by itself");
@@ -99,56 +118,74 @@ impl Types<'_> {
     }
 }
 
-/// Lists the attributes of a method that admit a caller which its trait would refuse, each with a
-/// message and a cure. `#[security(none)]` alone states that clearly enough. `grant` is a role or
-/// scope of the trait.
+/// An attribute of a method that admits a caller which the trait would refuse.
+struct Widening {
+    /// Span of the attribute, if the method has it itself.
+    at: Option<proc_macro2::Span>,
+    message: String,
+    help: String,
+}
+
+/// Compares the attributes that are `written` on a method with those of its trait. `grant` is a
+/// role or scope of the trait. `#[security(none)]` alone isn't listed, because its intent is clear.
 fn widenings(
     method: &Method,
-    own: &OperationSyntax,
+    written: &OperationSyntax,
     inherited: &OperationSyntax,
     grant: Option<&str>,
-) -> Vec<(Option<proc_macro2::Span>, String, String)> {
+) -> Vec<Widening> {
     let name = &method.name;
-    let mut found = Vec::new();
+    let mut widenings = Vec::new();
+
+    // A caller needs all of the scopes, so dropping one admits more callers.
     let dropped = inherited.scopes.iter().flatten().filter(|scope| !method.scopes.contains(scope));
     let scope = dropped.clone().map(String::as_str).collect::<Vec<_>>().join("`, `");
-    if own.scopes.is_some() && !scope.is_empty() {
-        found.push((
-            own.scopes_at,
-            format!("these scopes replace those of the trait, so `{name}` doesn't need `{scope}`"),
-            format!(
+    if written.scopes.is_some() && !scope.is_empty() {
+        widenings.push(Widening {
+            at: written.scopes_at,
+            message: format!(
+                "these scopes replace those of the trait, so `{name}` doesn't need `{scope}`"
+            ),
+            help: format!(
                 "write `#[scopes({})]`. If all methods may replace \
                  them, name them in a comment `{KEEP} …` above the trait",
                 quoted(dropped.chain(&method.scopes))
             ),
-        ));
+        });
     }
-    for (kind, at, own, inherited) in [
-        ("roles", own.roles_at, &own.roles, &inherited.roles),
-        ("callers", own.callers_at, &own.callers, &inherited.callers),
+
+    // A caller needs to match only one of the roles or callers, so adding one admits more.
+    for (kind, at, of_method, of_trait) in [
+        ("roles", written.roles_at, &written.roles, &inherited.roles),
+        ("callers", written.callers_at, &written.callers, &inherited.callers),
     ] {
-        let Some((own, inherited)) = own.as_ref().zip(inherited.as_ref()) else { continue };
-        let added = own.iter().filter(|name| !inherited.contains(name)).map(String::as_str);
+        let (Some(of_method), Some(of_trait)) = (of_method, of_trait) else { continue };
+        let added = of_method.iter().filter(|name| !of_trait.contains(name)).map(String::as_str);
         let added = added.collect::<Vec<_>>().join("` or `");
         if !added.is_empty() {
-            found.push((
+            widenings.push(Widening {
                 at,
-                format!(
+                message: format!(
                     "these {kind} replace those of the trait, so `{name}` admits `{added}` alone"
                 ),
-                format!(
+                help: format!(
                     "list only {kind} of the trait ({}), or move the method",
-                    quoted(inherited)
+                    quoted(of_trait)
                 ),
-            ));
+            });
         }
     }
-    if let Some(grant) = grant.filter(|_| method.anonymous) {
-        found.push((
-            own.security_at,
-            format!("`none` makes `{name}` public, so it doesn't need the trait's `{grant}`"),
-            "remove `none`".to_owned(),
-        ));
+
+    if method.anonymous
+        && let Some(grant) = grant
+    {
+        widenings.push(Widening {
+            at: written.security_at,
+            message: format!(
+                "`none` makes `{name}` public, so it doesn't need the trait's `{grant}`"
+            ),
+            help: "remove `none`".to_owned(),
+        });
     }
-    found
+    widenings
 }

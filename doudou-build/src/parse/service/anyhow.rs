@@ -52,6 +52,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
+    /// Records a path if it comes from anyhow or eyre and ends in one of the `names`.
     fn check(&mut self, path: &Path, names: &[&str]) {
         let Some(last) = path.segments.last() else { return };
         let first = path.segments[0].ident.to_string();

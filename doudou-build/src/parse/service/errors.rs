@@ -4,7 +4,7 @@ use syn::spanned::Spanned;
 use syn::{Ident, Item};
 
 use crate::diagnostics::Reporter;
-use crate::model::{ErrorDef, ErrorVariant, Fields, ident_text};
+use crate::model::{ErrorDef, ErrorVariant, Field, Fields, ident_text};
 use crate::parse::attributes::serde::{self, On, SerdeAttributes};
 use crate::parse::attributes::{self, Target, envelope, statuses};
 use crate::parse::cfg;
@@ -23,10 +23,12 @@ impl Types<'_> {
         module: ModuleId,
         ty: &syn::Type,
     ) -> Result<Option<usize>, ()> {
-        let known = self.errors.len();
+        let errors_before = self.errors.len();
         let read = self.read_error_type(module, ty);
         self.settle();
-        for number in known..self.errors.len() {
+
+        // The defaults of the new errors' fields are evaluated once all pending types are read.
+        for number in errors_before..self.errors.len() {
             let mut variants = std::mem::take(&mut self.errors[number].variants);
             for variant in &mut variants {
                 let fields = std::mem::take(&mut variant.fields);
@@ -39,12 +41,8 @@ impl Types<'_> {
 
     fn read_error_type(&mut self, module: ModuleId, ty: &syn::Type) -> Result<Option<usize>, ()> {
         let syn::Type::Path(path) = ty else {
-            self.refuse::<()>(
-                module,
-                ty.span(),
-                "this isn't an error type",
-                Some(Habit::named("Error").cure.into()),
-            );
+            let help = Habit::named("Error").cure;
+            self.refuse::<()>(module, ty.span(), "this isn't an error type", Some(help.into()));
             return Err(());
         };
         let segments = segments_of(&path.path);
@@ -70,26 +68,20 @@ impl Types<'_> {
                 Item::Type(alias)
                     if alias.generics.params.is_empty() && !self.aliases.contains(&id) =>
                 {
-                    if let Some(known) = self.known_errors.get(&id) {
-                        return Ok(Some(*known));
-                    }
-                    self.aliases.insert(id);
-                    let error = self.read_error_type(id.0, &alias.ty);
-                    self.aliases.remove(&id);
-                    self.known_errors.extend(error?.map(|number| (id, number)));
-                    error
+                    self.read_error_alias(id, alias)
                 }
                 _ => self.not_an_error(module, &path.path),
             },
             _ if segments[0] == "Self" => self.not_an_error(module, &path.path),
             Some(Resolved::Extern(full)) if full.len() > 1 => {
-                let message = format!(
-                    "`{}` is declared in another crate: its statuses are unknown",
-                    full.join("::")
-                );
-                let help = "write an enum here, with a `#[status]` on each variant and `#[from]` where it wraps";
-                let help =
-                    Habit::of_path(&full.join("::")).map_or(help, |_| Habit::named("Error").cure);
+                let name = full.join("::");
+                let message =
+                    format!("`{name}` is declared in another crate: its statuses are unknown");
+                let help = if Habit::of_path(&name).is_some() {
+                    Habit::named("Error").cure
+                } else {
+                    "write an enum here, with a `#[status]` on each variant and `#[from]` where it wraps"
+                };
                 self.refuse::<()>(module, ty.span(), message, Some(help.into()));
                 Err(())
             }
@@ -103,6 +95,20 @@ impl Types<'_> {
         }
     }
 
+    /// Reads the error type that an alias stands for.
+    fn read_error_alias(&mut self, id: ItemId, alias: &syn::ItemType) -> Result<Option<usize>, ()> {
+        if let Some(known) = self.known_errors.get(&id) {
+            return Ok(Some(*known));
+        }
+        self.aliases.insert(id);
+        let error = self.read_error_type(id.0, &alias.ty);
+        self.aliases.remove(&id);
+        if let Ok(Some(number)) = error {
+            self.known_errors.insert(id, number);
+        }
+        error
+    }
+
     fn not_an_error<T>(&mut self, module: ModuleId, path: &syn::Path) -> Result<T, ()> {
         let message = format!("`{}` isn't an enum of errors", last_name(path));
         let help = Habit::named("Error").cure;
@@ -110,6 +116,7 @@ impl Types<'_> {
         Err(())
     }
 
+    /// Reads an error enum unless it is known already, and returns its index in `errors`.
     fn define_error(&mut self, id: ItemId, item: &syn::ItemEnum, rust: String) -> usize {
         if let Some(known) = self.known_errors.get(&id) {
             return *known;
@@ -130,51 +137,59 @@ impl Types<'_> {
         self.error_items.push(id);
         self.check_display(id, item);
         let container = self.read_serde(module, &item.attrs, On::Container);
-        let previous = std::mem::replace(&mut self.in_signature, false);
-        for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
-            for attribute in &variant.attrs {
-                // Other attributes belong to derives. Report only misspellings of ours.
-                if let Some(finding) = attributes::stray(attribute, Target::Variant)
-                    .filter(|_| !is_error_attribute(attribute))
-                {
-                    self.modules.found(module, finding, Reporter::Build);
-                }
-            }
-            match variant.attrs.iter().find(|attribute| attribute.path().is_ident("status")) {
-                None => {
-                    self.errors[number].has_internal = true;
-                    self.errors[number].causes.extend(cause(variant));
-                    if has(&variant.attrs, "from_problem") {
-                        let message = "`#[from_problem]` needs a status";
-                        let help = "add `#[status(400)]`";
-                        self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
-                    }
-                    if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
-                        let message =
-                            "a variant without `#[status]` sends no body or headers of its own";
-                        let help = "give the variant a status: `#[status(500)]`";
-                        self.tolerate(module, variant.ident.span(), message, help);
-                    }
-                }
-                Some(status) => {
-                    if let Some(read) =
-                        self.read_error_variant(module, &item.ident, variant, status, &container)
-                    {
-                        self.errors[number].variants.push(read);
-                    } else {
-                        // Treating the invalid variant as internal prevents follow-up errors.
-                        self.errors[number].has_internal = true;
-                    }
-                }
+
+        let was_in_signature = std::mem::replace(&mut self.in_signature, false);
+        let variants: Vec<_> =
+            item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)).collect();
+        for &variant in &variants {
+            self.check_error_variant_attributes(module, variant);
+            let status = variant.attrs.iter().find(|attribute| attribute.path().is_ident("status"));
+            let Some(status) = status else {
+                self.errors[number].has_internal = true;
+                self.errors[number].causes.extend(cause(variant));
+                self.check_internal_variant(module, variant);
+                continue;
+            };
+            match self.read_error_variant(module, &item.ident, variant, status, &container) {
+                Some(read) => self.errors[number].variants.push(read),
+                // Treating the invalid variant as internal prevents follow-up errors.
+                None => self.errors[number].has_internal = true,
             }
         }
+        self.in_signature = was_in_signature;
+
         let error = &mut self.errors[number];
-        let count = item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)).count();
-        error.has_others = count > error.variants.len() + error.causes.len();
-        self.in_signature = previous;
+        error.has_others = variants.len() > error.variants.len() + error.causes.len();
         number
     }
 
+    /// Reports doudou's attributes that are misplaced or misspelled. Others belong to derives.
+    fn check_error_variant_attributes(&mut self, module: ModuleId, variant: &syn::Variant) {
+        for attribute in &variant.attrs {
+            if !is_error_attribute(attribute)
+                && let Some(finding) = attributes::stray(attribute, Target::Variant)
+            {
+                self.modules.found(module, finding, Reporter::Build);
+            }
+        }
+    }
+
+    /// Reports the attributes that need a `#[status]` on a variant that has none.
+    fn check_internal_variant(&mut self, module: ModuleId, variant: &syn::Variant) {
+        if has(&variant.attrs, "from_problem") {
+            let message = "`#[from_problem]` needs a status";
+            let help = "add `#[status(400)]`";
+            self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
+        }
+        if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
+            let message = "a variant without `#[status]` sends no body or headers of its own";
+            let help = "give the variant a status: `#[status(500)]`";
+            self.tolerate(module, variant.ident.span(), message, help);
+        }
+    }
+
+    /// Reads a variant of the enum `error` that has the attribute `status`. Returns `None` after
+    /// reporting an error.
     fn read_error_variant(
         &mut self,
         module: ModuleId,
@@ -184,87 +199,120 @@ impl Types<'_> {
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
         self.check_single_status(module, &variant.attrs, "first");
-        let (status, envelope_code) = &envelope::split_code(status)
-            .map_err(|finding| self.modules.found(module, finding, Reporter::Build))
-            .ok()?;
-        let variant = &self.without_idle_status(module, variant, status);
-        let statuses = self.read_statuses(module, variant, status, statuses::ERRORS)?;
+        let (status, envelope_code) = match envelope::split_code(status) {
+            Ok(split) => split,
+            Err(finding) => {
+                self.modules.found(module, finding, Reporter::Build);
+                return None;
+            }
+        };
+        let variant = &self.without_idle_status(module, variant, &status);
+        let statuses = self.read_statuses(module, variant, &status, statuses::ERRORS)?;
+
         let reply = self.read_reply_fields(module, &variant.fields, is_marked);
         let is_problem = !self.read_no_body(module, variant, &reply)
             && !variant.fields.iter().any(|field| has(&field.attrs, "body"));
-        let members =
-            variant.fields.iter().filter(|field| cfg::hold(&field.attrs) && !is_marked(field));
-        let named: Vec<_> = members.collect();
-        if let Some(field) = named.first().filter(|_| !is_problem) {
+
+        // The fields that aren't a header, the body or the status become members of the problem.
+        let members: Vec<_> = variant
+            .fields
+            .iter()
+            .filter(|field| cfg::hold(&field.attrs) && !is_marked(field))
+            .collect();
+        if !is_problem && let Some(field) = members.first() {
             let message = "this field would be lost: the variant declares its whole body";
             let help = "move it into the body's type, or mark it as a `#[header]`";
             return self.refuse(module, name_span(field), message, Some(help.into()));
         }
         let serde = self.read_serde(module, &variant.attrs, On::Variant);
-        let (braces, fields) = match &variant.fields {
-            syn::Fields::Unit => (false, Vec::new()),
-            _ if named.is_empty() => (true, Vec::new()),
-            syn::Fields::Named(_) => {
-                for field in &named {
-                    self.reject_attributes(module, &field.attrs, &["garde"]);
-                    let own = serde::read(&field.attrs, On::Field, &mut Vec::new());
-                    if let Some(span) =
-                        own.custom_format().or(own.skip_serializing).or(own.skip_deserializing)
-                    {
-                        let message = match own.skip_serializing {
-                            Some(_) => "this attribute isn't supported on the fields of an error",
-                            None => "this attribute has no effect on the fields of an error",
-                        };
-                        let finding = Finding::new(span, message, "")
-                            .with_help("remove it, or move the field into a struct");
-                        // The client can't create a variant with a field that is skipped.
-                        let finding = if own.skips() { finding } else { finding.tolerated() };
-                        self.modules.found(module, finding, Reporter::Build);
-                    }
-                }
-                (true, self.read_fields(module, &named, &of_variant(&serde, container)).fields)
-            }
-            syn::Fields::Unnamed(unnamed) if cause(variant).is_some() => {
-                let message =
-                    format!("`{}` has a `#[status]`, so it can't wrap an error", variant.ident);
-                let help = "remove the field, and implement `From` so that it returns this variant; or remove `#[status]` to keep the error internal";
-                return self.refuse(module, unnamed.span(), message, Some(help.into()));
-            }
-            syn::Fields::Unnamed(unnamed) => {
-                let message = format!("the fields of `{}` have no names", variant.ident);
-                let help = "name them: each becomes a member of the problem; or mark one as the `#[body]`; or remove `#[status]` to send a 500 without details";
-                return self.refuse(module, unnamed.span(), message, Some(help.into()));
-            }
+        let fields = if members.is_empty() {
+            Vec::new()
+        } else if let syn::Fields::Unnamed(unnamed) = &variant.fields {
+            self.refuse_unnamed_members(module, variant, unnamed);
+            return None;
+        } else {
+            self.read_problem_members(module, &members, &of_variant(&serde, container))
         };
-        for field in &fields {
-            if field.flatten {
-                let help = "write the fields themselves, or a field that holds them";
-                self.report(
-                    field.span,
-                    "`flatten` isn't supported on the fields of an error",
-                    help,
-                );
-            }
-            if field.ty.is_maybe() || field.ty.never_null {
-                let message = "a field of an error can't distinguish absent from `null`";
-                self.report(field.span, message, "write a plain `Option`");
-            }
-        }
+
         Some(ErrorVariant {
             ident: variant.ident.to_string(),
             schema: format!("{error}{}", ident_text(&variant.ident)),
             span: self.modules.span(module, variant.ident.span()),
             code: variant_name(variant, &serde, container),
-            envelope_code: envelope_code.clone(),
+            envelope_code,
             status: statuses.first(),
             statuses,
             reply,
             is_problem,
             from_problem: has(&variant.attrs, "from_problem"),
             docs: inspect::docs(&variant.attrs),
-            braces,
+            braces: !matches!(variant.fields, syn::Fields::Unit),
             fields,
         })
+    }
+
+    /// Reports a tuple variant with a field that would need a name in the problem details.
+    fn refuse_unnamed_members(
+        &mut self,
+        module: ModuleId,
+        variant: &syn::Variant,
+        fields: &syn::FieldsUnnamed,
+    ) {
+        if cause(variant).is_some() {
+            let message =
+                format!("`{}` has a `#[status]`, so it can't wrap an error", variant.ident);
+            let help = "remove the field, and implement `From` so that it returns this variant; or remove `#[status]` to keep the error internal";
+            self.refuse::<()>(module, fields.span(), message, Some(help.into()));
+        } else {
+            let message = format!("the fields of `{}` have no names", variant.ident);
+            let help = "name them: each becomes a member of the problem; or mark one as the `#[body]`; or remove `#[status]` to send a 500 without details";
+            self.refuse::<()>(module, fields.span(), message, Some(help.into()));
+        }
+    }
+
+    /// Reads the named fields of a variant that are sent as members of the problem details.
+    fn read_problem_members(
+        &mut self,
+        module: ModuleId,
+        members: &[&syn::Field],
+        container: &SerdeAttributes,
+    ) -> Vec<Field> {
+        for member in members {
+            self.check_problem_member_attributes(module, &member.attrs);
+        }
+
+        let fields = self.read_fields(module, members, container).fields;
+        for field in &fields {
+            if field.flatten {
+                let message = "`flatten` isn't supported on the fields of an error";
+                let help = "write the fields themselves, or a field that holds them";
+                self.report(field.span, message, help);
+            }
+            if field.ty.is_maybe() || field.ty.never_null {
+                let message = "a field of an error can't distinguish absent from `null`";
+                self.report(field.span, message, "write a plain `Option`");
+            }
+        }
+        fields
+    }
+
+    /// Reports garde's rules, custom formats and serde's `skip` attributes on a field of an error.
+    fn check_problem_member_attributes(&mut self, module: ModuleId, attrs: &[syn::Attribute]) {
+        self.reject_attributes(module, attrs, &["garde"]);
+
+        let written = serde::read(attrs, On::Field, &mut Vec::new());
+        let unsupported =
+            written.custom_format().or(written.skip_serializing).or(written.skip_deserializing);
+        let Some(span) = unsupported else { return };
+        let message = match written.skip_serializing {
+            Some(_) => "this attribute isn't supported on the fields of an error",
+            None => "this attribute has no effect on the fields of an error",
+        };
+        let finding =
+            Finding::new(span, message, "").with_help("remove it, or move the field into a struct");
+        // The client can't create a variant with a field that is skipped.
+        let finding = if written.skips() { finding } else { finding.tolerated() };
+        self.modules.found(module, finding, Reporter::Build);
     }
 }
 

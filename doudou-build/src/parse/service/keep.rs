@@ -8,13 +8,18 @@ impl Types<'_> {
     /// Lists the names that the comments of a method and its parameters exempt from the checks at
     /// run time. On a parameter's own line, a comment without a name is for that parameter.
     pub(super) fn kept_names(&self, method: Span, params: &[Param]) -> Vec<String> {
-        let own = self.modules.sources.keep_comments(method);
-        let mut names: Vec<_> = own.iter().flat_map(|comment| comment.names()).collect();
+        let method_comments = self.modules.sources.keep_comments(method);
+        let mut names: Vec<_> =
+            method_comments.iter().flat_map(|comment| comment.names()).collect();
         for param in params {
-            let mut found = self.modules.sources.keep_comments(param.span);
-            found.retain(|comment| own.iter().all(|other| other.line != comment.line));
-            for comment in found {
-                names.extend(comment.names().chain(comment.is_bare().then_some(&*param.wire)));
+            for comment in self.modules.sources.keep_comments(param.span) {
+                if method_comments.iter().any(|other| other.line == comment.line) {
+                    continue;
+                }
+                names.extend(comment.names());
+                if comment.is_bare() {
+                    names.push(param.wire.as_str());
+                }
             }
         }
         names.into_iter().map(str::to_owned).collect()
@@ -26,8 +31,8 @@ impl Types<'_> {
     }
 
     /// Adds a warning, with the way to silence it in its help.
-    pub(super) fn push_unless_kept(&mut self, found: Diagnostic) {
-        self.modules.diagnostics.push(found.unless_meant());
+    pub(super) fn push_unless_kept(&mut self, warning: Diagnostic) {
+        self.modules.diagnostics.push(warning.unless_meant());
     }
 
     /// Returns a warning that the edition turns into an error, unless a comment covers it.

@@ -16,7 +16,17 @@ use crate::parse::state::Types;
 /// The errors whose status the runtime finds, but only directly in a variant of a method's error.
 const WITH_STATUS: [&str; 3] = ["doudou_rt::Error", "doudou_rt::db::Error", "doudou_db::Error"];
 
+/// An error type that the search for a status has yet to visit.
+struct PendingError {
+    /// The module in which `path` is written.
+    module: ModuleId,
+    path: Vec<String>,
+    /// Whether the type was reached through a `#[from]` field of the searched type.
+    is_nested: bool,
+}
+
 impl Types<'_> {
+    /// Returns a warning for each variant without `#[status]` that wraps an error with a status.
     pub(super) fn hidden_statuses(&mut self) -> Vec<Diagnostic> {
         let mut found = Vec::new();
         for id in self.error_items.clone() {
@@ -48,15 +58,9 @@ impl Types<'_> {
     /// Whether a type of this crate, or an error that it wraps with `#[from]`, has a status.
     pub(super) fn has_nested_status(&mut self, module: ModuleId, path: &syn::Path) -> bool {
         let mut seen = BTreeSet::new();
-        let mut pending = vec![(module, segments_of(path), false)];
-        while let Some((module, path, is_nested)) = pending.pop() {
-            let known = self.modules.diagnostics.len();
-            let was_broken = self.modules.broken;
-            let resolved = self.modules.resolve(module, &path);
-            // The service doesn't need these types, so a module that can't be read is no mistake.
-            self.modules.diagnostics.truncate(known);
-            self.modules.broken = was_broken;
-            let id = match resolved {
+        let mut pending = vec![PendingError { module, path: segments_of(path), is_nested: false }];
+        while let Some(PendingError { module, path, is_nested }) = pending.pop() {
+            let id = match self.resolve_nested_error(module, &path) {
                 Some(Resolved::Item(id)) if seen.insert(id) => id,
                 Some(Resolved::Extern(full))
                     if is_nested && WITH_STATUS.contains(&full.join("::").as_str()) =>
@@ -65,19 +69,27 @@ impl Types<'_> {
                 }
                 _ => continue,
             };
-            let mut follow = |path: Option<&syn::Path>, is_nested: bool| {
-                pending.extend(path.map(|path| (id.0, segments_of(path), is_nested)));
+
+            let (module, _) = id;
+            let nested = |path: &syn::Path| PendingError {
+                module,
+                path: segments_of(path),
+                is_nested: true,
             };
             match &*self.modules.item(id) {
-                Item::Type(alias) => follow(without_pointer(&alias.ty), is_nested),
-                Item::Struct(item) => follow(wrapped(&item.fields), true),
+                Item::Type(alias) => {
+                    if let Some(target) = without_pointer(&alias.ty) {
+                        pending.push(PendingError { module, path: segments_of(target), is_nested });
+                    }
+                }
+                Item::Struct(item) => pending.extend(wrapped(&item.fields).map(nested)),
                 Item::Enum(item) => {
                     for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs))
                     {
                         if has(&variant.attrs, "status") {
                             return true;
                         }
-                        follow(wrapped(&variant.fields), true);
+                        pending.extend(wrapped(&variant.fields).map(nested));
                     }
                 }
                 _ => {}
@@ -85,15 +97,26 @@ impl Types<'_> {
         }
         false
     }
+
+    /// Resolves a path without reporting errors. The service doesn't need these types, so a module
+    /// that can't be read is no mistake.
+    fn resolve_nested_error(&mut self, module: ModuleId, path: &[String]) -> Option<Resolved> {
+        let diagnostics_before = self.modules.diagnostics.len();
+        let was_broken = self.modules.broken;
+        let resolved = self.modules.resolve(module, path);
+        self.modules.diagnostics.truncate(diagnostics_before);
+        self.modules.broken = was_broken;
+        resolved
+    }
 }
 
 /// Returns the type of the `#[from]` field, if there is one.
 pub(super) fn wrapped(fields: &Fields) -> Option<&syn::Path> {
-    without_pointer(
-        &fields.iter().find(|field| cfg::hold(&field.attrs) && has(&field.attrs, "from"))?.ty,
-    )
+    let field = fields.iter().find(|field| cfg::hold(&field.attrs) && has(&field.attrs, "from"))?;
+    without_pointer(&field.ty)
 }
 
+/// Returns the path of a type, without any `Arc` or `Box` around it.
 fn without_pointer(ty: &syn::Type) -> Option<&syn::Path> {
     let syn::Type::Path(syn::TypePath { path, .. }) = ty else { return None };
     match last_name(path).as_str() {

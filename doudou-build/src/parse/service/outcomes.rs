@@ -12,87 +12,121 @@ use crate::parse::habits::{Habit, status_of};
 use crate::parse::inspect::{last_name, words};
 use crate::parse::modules::segments_of;
 
-/// Searches a method, and the functions of its module that it names, for what they pass to `Ok`,
-/// `Err`, `ok_or` and the like. Returns the place, name and habit of each foreign value.
-/// `responders` are the types whose statuses the method would lose.
+/// A piece of code that reveals a habit of another framework.
+pub(super) struct HabitUse {
+    /// The token to underline.
+    pub(super) ident: Ident,
+    /// The code as the message quotes it.
+    pub(super) name: String,
+    pub(super) habit: &'static Habit,
+}
+
+impl HabitUse {
+    /// Returns the use of the habit named `habit` at a path, or `None` if the path is empty.
+    fn at_path(path: &Path, habit: &str) -> Option<Self> {
+        Some(Self {
+            ident: path.segments.last()?.ident.clone(),
+            name: segments_of(path).join("::"),
+            habit: Habit::named(habit),
+        })
+    }
+}
+
+/// Searches a method, and the functions of its module that it names, for the foreign values that
+/// they pass to `Ok`, `Err`, `ok_or` and the like. `responders` are the types whose statuses the
+/// method would lose.
 pub(super) fn foreign(
     method: &ImplItemFn,
     siblings: &[Item],
     responders: &BTreeSet<&str>,
-) -> Vec<(Ident, String, &'static Habit)> {
-    let mut search = Search::default();
-    let mut block = method.block.clone();
-    Discarded.visit_block_mut(&mut block);
-    search.visit_block_mut(&mut block);
-    let called = words(&block);
-    let mut follow = |signature: &Signature, block: &Block| {
-        if called.contains(&signature.ident.to_string()) {
-            let known = search.errors.len();
-            search.visit_block_mut(&mut block.clone());
-            if words(&signature.output).contains("anyhow") {
-                search.wrapped.extend_from_slice(&search.errors[known..]);
-            }
+) -> Vec<HabitUse> {
+    let search = Search::of_method(method, siblings);
+    let return_type = words(&method.sig.output);
+    let is_in_return_type =
+        |path: &Path| segments_of(path).iter().any(|name| return_type.contains(name));
+
+    let mut uses = Vec::new();
+    for path in &search.errors {
+        if is_in_return_type(path) {
+            continue;
         }
-    };
-    for item in siblings {
-        match item {
-            Item::Fn(function) => follow(&function.sig, &function.block),
-            Item::Impl(block) if block.trait_.is_none() => {
-                for item in &block.items {
-                    let ImplItem::Fn(function) = item else { continue };
-                    follow(&function.sig, &function.block);
-                }
-            }
-            _ => {}
+        if is_variant_of(path, responders) {
+            uses.extend(HabitUse::at_path(path, "+converted"));
+        } else if is_foreign_status(path) {
+            uses.extend(HabitUse::at_path(path, "+Status"));
         }
     }
-    let mut values: Vec<_> = search.errors.iter().map(|path| (path, true)).collect();
-    if let Some(syn::Stmt::Expr(Expr::Call(call), None)) = method.block.stmts.last()
-        && head(&call.func).is_some_and(|path| path.is_ident("Ok"))
+    if let Some(path) = success_value(&method.block)
+        && !is_in_return_type(path)
+        && is_foreign_response(path)
     {
-        values.extend(call.args.first().and_then(head).map(|path| (path, false)));
+        uses.extend(HabitUse::at_path(path, "+Ok"));
     }
-    let declared = words(&method.sig.output);
-    let habits = values.into_iter().filter_map(|(path, is_error)| {
-        let names = segments_of(path);
-        let habit = match (&names.iter().map(String::as_str).collect::<Vec<_>>()[..], is_error) {
-            (names, _) if names.iter().any(|name| declared.contains(*name)) => return None,
-            (names @ [.., last], true)
-                if last.starts_with(char::is_uppercase)
-                    && names.iter().any(|name| responders.contains(name)) =>
-            {
-                "+converted"
-            }
-            (
-                [.., "StatusCode" | "HttpResponse", _]
-                | [.., "Status" | "ValidationError", "new"]
-                | ["sqlx", _, "RowNotFound"],
-                true,
-            ) => "+Status",
-            ([.., "Status", name], true) if name.starts_with(char::is_lowercase) => {
-                status_of(name).map(|_| "+Status")?
-            }
-            ([name] | [.., "error", name], true) => {
-                status_of(name.strip_prefix("Error")?).map(|_| "+Status")?
-            }
-            (
-                ["Json"]
-                | [.., "axum" | "web", "Json"]
-                | [.., "Response", "new"]
-                | [.., "HttpResponse" | "StatusCode", _],
-                false,
-            ) => "+Ok",
-            _ => return None,
-        };
-        Some((path.segments.last()?.ident.clone(), names.join("::"), Habit::named(habit)))
-    });
-    let wrapped = search.wrapped.iter().filter_map(|path| {
-        let names = segments_of(path);
-        let [.., ty, name] = &names[..] else { return None };
-        status_of(name).filter(|_| ty == "Error" && name.starts_with(char::is_lowercase))?;
-        Some((path.segments.last()?.ident.clone(), names.join("::"), Habit::named("+wrapped")))
-    });
-    habits.chain(wrapped).collect()
+    for path in &search.wrapped {
+        if is_error_with_status(path) {
+            uses.extend(HabitUse::at_path(path, "+wrapped"));
+        }
+    }
+    uses
+}
+
+/// Returns the [`head`] of `value` if a block ends in `Ok(value)`.
+fn success_value(block: &Block) -> Option<&Path> {
+    let Some(syn::Stmt::Expr(Expr::Call(call), None)) = block.stmts.last() else { return None };
+    if !head(&call.func)?.is_ident("Ok") {
+        return None;
+    }
+    head(call.args.first()?)
+}
+
+/// Whether a path has the name of one of the `types` and ends in a capitalized name, like
+/// `AppError::NotFound`.
+fn is_variant_of(path: &Path, types: &BTreeSet<&str>) -> bool {
+    let names = segments_of(path);
+    names.last().is_some_and(|last| last.starts_with(char::is_uppercase))
+        && names.iter().any(|name| types.contains(name.as_str()))
+}
+
+/// Whether a path is an error of another library that has or implies a status.
+fn is_foreign_status(path: &Path) -> bool {
+    let segments = segments_of(path);
+    let names: Vec<&str> = segments.iter().map(String::as_str).collect();
+    match names[..] {
+        [.., "StatusCode" | "HttpResponse", _]
+        | [.., "Status" | "ValidationError", "new"]
+        | ["sqlx", _, "RowNotFound"] => true,
+        // tonic's `Status::not_found`.
+        [.., "Status", name] if name.starts_with(char::is_lowercase) => status_of(name).is_some(),
+        // actix-web's `ErrorNotFound`.
+        [name] | [.., "error", name] => name.strip_prefix("Error").and_then(status_of).is_some(),
+        _ => false,
+    }
+}
+
+/// Whether a path makes a successful response of another framework.
+fn is_foreign_response(path: &Path) -> bool {
+    let segments = segments_of(path);
+    let names: Vec<&str> = segments.iter().map(String::as_str).collect();
+    matches!(
+        names[..],
+        ["Json"]
+            | [.., "axum" | "web", "Json"]
+            | [.., "Response", "new"]
+            | [.., "HttpResponse" | "StatusCode", _]
+    )
+}
+
+/// Whether a path is a constructor that is named like a status, such as `Error::not_found`.
+fn is_error_with_status(path: &Path) -> bool {
+    let names = segments_of(path);
+    let [.., ty, name] = &names[..] else { return false };
+    ty == "Error" && name.starts_with(char::is_lowercase) && status_of(name).is_some()
+}
+
+/// Whether a value starts with a constructor of `Status` other than `new`.
+fn is_status_constructor(value: &Expr) -> bool {
+    let Some(path) = head(value) else { return false };
+    matches!(&segments_of(path)[..], [.., ty, name] if ty == "Status" && name != "new")
 }
 
 /// Returns the constant or constructor that a value starts with.
@@ -173,12 +207,51 @@ impl VisitMut for Discarded {
     }
 }
 
-/// Collects the heads of errors.
+/// Collects the [`head`] of each error that a function makes.
 #[derive(Default)]
 struct Search {
     errors: Vec<Path>,
     /// The errors that are wrapped in an `anyhow::Error`.
     wrapped: Vec<Path>,
+}
+
+impl Search {
+    /// Searches a method, and the functions of its module whose errors it may pass on.
+    fn of_method(method: &ImplItemFn, siblings: &[Item]) -> Self {
+        let mut search = Self::default();
+        let mut body = method.block.clone();
+        Discarded.visit_block_mut(&mut body);
+        search.visit_block_mut(&mut body);
+
+        let called = words(&body);
+        for item in siblings {
+            match item {
+                Item::Fn(function) => {
+                    search.visit_if_called(&function.sig, &function.block, &called);
+                }
+                Item::Impl(block) if block.trait_.is_none() => {
+                    for item in &block.items {
+                        let ImplItem::Fn(function) = item else { continue };
+                        search.visit_if_called(&function.sig, &function.block, &called);
+                    }
+                }
+                _ => {}
+            }
+        }
+        search
+    }
+
+    /// Searches a function if its name is in `called`.
+    fn visit_if_called(&mut self, signature: &Signature, body: &Block, called: &BTreeSet<String>) {
+        if !called.contains(&signature.ident.to_string()) {
+            return;
+        }
+        let errors_before = self.errors.len();
+        self.visit_block_mut(&mut body.clone());
+        if words(&signature.output).contains("anyhow") {
+            self.wrapped.extend_from_slice(&self.errors[errors_before..]);
+        }
+    }
 }
 
 impl VisitMut for Search {
@@ -196,7 +269,7 @@ impl VisitMut for Search {
             Expr::Call(call) if head(&call.func).is_some_and(|path| path.is_ident("Err")) => {
                 call.args.first()
             }
-            Expr::Call(_) if head(value).is_some_and(|path| matches!(&segments_of(path)[..], [.., ty, name] if ty == "Status" && name != "new")) => Some(&*value),
+            Expr::Call(_) if is_status_constructor(value) => Some(&*value),
             Expr::MethodCall(call)
                 if ["ok_or", "ok_or_else", "map_err", "context"]
                     .iter()

@@ -13,18 +13,23 @@ impl Types<'_> {
     pub(crate) fn check_pitfalls(&mut self, module: ModuleId, item: &ItemTrait, service: &Service) {
         self.check_access(module, item, &service.methods);
         self.check_rows(service);
-        let mut found = self.flattened_options(&service.methods);
-        found.extend(self.hidden_statuses());
+        let mut warnings = self.flattened_options(&service.methods);
+        warnings.extend(self.hidden_statuses());
+
         // A generic type is reached once for each instantiation.
         let mut seen = BTreeSet::new();
-        for warning in found.into_iter().filter(|warning| seen.insert(warning.primary.0)) {
-            self.push_unless_kept(warning);
+        for warning in warnings {
+            let (span, _) = warning.primary;
+            if seen.insert(span) {
+                self.push_unless_kept(warning);
+            }
         }
     }
 
     /// Returns the types in the body of a type, without those of skipped fields.
     pub(super) fn parts_of(&self, id: TypeId, is_skipped: fn(&Field) -> bool) -> Vec<&Type> {
         let kind = &self.defs[id.0].kind;
+        // `parts` returns types without their fields, so the skipped ones are told by address.
         let skipped = kind.fields().into_iter().filter(|field| is_skipped(field));
         let skipped: BTreeSet<_> = skipped.map(|field| &raw const field.ty).collect();
         let parts = kind.parts().into_iter();

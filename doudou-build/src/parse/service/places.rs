@@ -6,7 +6,7 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
 use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
-    MULTIPART, Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper,
+    Field, MULTIPART, Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper,
     body_type, flat_fields, has_essence, ident_text, is_bytes, is_scalar_union, is_string_union,
     kebab,
 };
@@ -35,20 +35,26 @@ pub(crate) fn place_params(
         let encoded = scalar.as_ref().unwrap_or(ty);
         let place = place(param, &encoded.ty, path, body, &types.defs);
         let span = types.modules.span(module, param.ident.span());
-        let wrong = misplaced(place, encoded, param, verb, &types.defs)
+
+        // Of these four checks, only the first that fails is reported.
+        let misplacement = misplaced(place, encoded, param, verb, &types.defs)
             .or_else(|| misplaced_limit(place, param, span));
         let rules = types.read_rules(module, param.attrs, &ty.ty);
-        let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
-        let wrong = wrong.or_else(|| types.check_type_rules(ty));
-        let is_checkable = wrong.is_none();
-        is_valid &= wrong.as_ref().is_none_or(|diagnostic| diagnostic.is_tolerated);
-        types.modules.diagnostics.extend(wrong);
+        let mistake = misplacement
+            .or_else(|| types.check_param_rules(&name, ty, &rules))
+            .or_else(|| types.check_type_rules(ty));
+        let is_checkable = mistake.is_none();
+        if let Some(mistake) = mistake {
+            is_valid &= mistake.is_tolerated;
+            types.modules.diagnostics.push(mistake);
+        }
         types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
         if place == Place::QueryFields && options.client {
             warn_of_defaults(types, &ty.ty);
         }
-        let given = param.place.as_ref().and_then(|place| place.name.as_ref());
-        let wire = match (given, place) {
+
+        let written_name = param.place.as_ref().and_then(|place| place.name.as_ref());
+        let wire = match (written_name, place) {
             (Some((name, _)), _) => name.clone(),
             (None, Place::Header) => kebab(&name),
             (None, _) => options.case.apply(&name),
@@ -72,38 +78,42 @@ pub(crate) fn place_params(
             deprecated: inspect::is_deprecated(param.attrs),
         });
     }
-    is_valid.then_some(placed)
+    if is_valid { Some(placed) } else { None }
 }
 
 /// Warns of the fields of a query struct whose default replaces a client's `None` or empty list.
 fn warn_of_defaults(types: &mut Types<'_>, ty: &Type) {
-    let fields = flat_fields(ty, &types.defs).into_iter();
-    for field in fields
+    let with_defaults: Vec<Field> = flat_fields(ty, &types.defs)
+        .into_iter()
         .filter(|field| field.has_default && !field.read_only && !field.ty.is_declared)
         .cloned()
-        .collect::<Vec<_>>()
-    {
-        let (unsent, absent) = match field.ty.ty {
+        .collect();
+    for field in with_defaults {
+        let (unsent, empty_value) = match field.ty.ty {
             Type::Option(_) => ("`None`", Value::Null),
             Type::List(..) => ("an empty list", Value::Array(Vec::new())),
             _ => continue,
         };
-        let source = types.defaults.remove(&field.span);
-        let default = source.as_ref().and_then(|source| types.default_value(source));
-        types.defaults.extend(source.map(|source| (field.span, source)));
-        if default != Some(absent) {
+        if default_of_field(types, &field) != Some(empty_value) {
             let message = format!(
                 "a query can't spell {unsent}, so `{}` gets its default instead",
                 field.name
             );
             let help =
                 "give the field a plain `#[serde(default)]`; the method can apply another value";
-            types
-                .modules
-                .diagnostics
-                .push(Diagnostic::warning(message, field.span, "").with_help(help));
+            let warning = Diagnostic::warning(message, field.span, "").with_help(help);
+            types.modules.diagnostics.push(warning);
         }
     }
+}
+
+/// Returns the default value of a field, if it is known at build time.
+fn default_of_field(types: &mut Types<'_>, field: &Field) -> Option<Value> {
+    // The source is taken out for the call, which borrows all of `types` mutably.
+    let source = types.defaults.remove(&field.span)?;
+    let default = types.default_value(&source);
+    types.defaults.insert(field.span, source);
+    default
 }
 
 /// Warns of a `serde_json::Number` in a location where it would be read from text.
@@ -129,9 +139,11 @@ fn union_as_scalar(
     defs: &[TypeDef],
 ) -> Option<TypeRef> {
     let place = place(param, &ty.ty, path, body, defs);
-    if matches!(place, Place::Body | Place::Part | Place::Text)
-        || !(is_scalar_union(ty.ty.item(), defs) || is_json_number(ty.ty.item(), defs))
-    {
+    if matches!(place, Place::Body | Place::Part | Place::Text) {
+        return None;
+    }
+    let item = ty.ty.item();
+    if !is_scalar_union(item, defs) && !is_json_number(item, defs) {
         return None;
     }
     let scalar = match ty.ty {
@@ -183,33 +195,45 @@ impl Body {
                 || param.place.as_ref().is_some_and(|place| place.is_multipart)
                 || takes_parts(param)
         });
-        if !(verb.has_body() || verb == Verb::Delete && has_parts) {
+        let has_body = verb.has_body() || (verb == Verb::Delete && has_parts);
+        if !has_body {
             return Self::None;
         }
-        let free = |param: &ParamSyntax<'_>| {
-            param.place.is_none() && !path.params().any(|name| name == param.path_name())
-        };
         if params.iter().any(|(param, _)| takes_parts(param)) {
             return Self::Shared;
         }
         if has_parts {
             return Self::Multipart;
         }
-        let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {
-            Some(kind) => ["body", "text", "bytes"].contains(&kind),
-            None => {
-                free(param) && [Encoding::Data, Encoding::Bytes].contains(&encoding(&ty.ty, defs))
-            }
-        };
-        let decimals =
-            params.iter().filter(|(param, ty)| free(param) && has_decimals(&ty.ty, defs));
+        if params.iter().any(|(param, ty)| is_whole_body(param, &ty.ty, path, defs)) {
+            return Self::Whole;
+        }
+
+        let decimals = params
+            .iter()
+            .filter(|(param, ty)| is_unplaced(param, path) && has_decimals(&ty.ty, defs));
         let has_form = params.iter().any(|(param, _)| param.location() == Some("form"));
-        if params.iter().any(is_body) {
-            Self::Whole
-        } else if decimals.count() == 1 && !has_form {
-            Self::Decimal
-        } else {
-            Self::Form
+        if decimals.count() == 1 && !has_form { Self::Decimal } else { Self::Form }
+    }
+}
+
+/// Whether a parameter has neither a location attribute nor a placeholder in the path.
+fn is_unplaced(param: &ParamSyntax<'_>, path: &PathTemplate) -> bool {
+    param.place.is_none() && !path.params().any(|name| name == param.path_name())
+}
+
+/// Whether a parameter's attribute, or else its type, makes it the whole body.
+fn is_whole_body(
+    param: &ParamSyntax<'_>,
+    ty: &Type,
+    path: &PathTemplate,
+    defs: &[TypeDef],
+) -> bool {
+    match param.location() {
+        Some(kind) => matches!(kind, "body" | "text" | "bytes"),
+        None => {
+            is_unplaced(param, path)
+                && matches!(encoding(ty, defs), Encoding::Data | Encoding::Bytes)
         }
     }
 }
@@ -221,10 +245,13 @@ fn takes_parts(param: &ParamSyntax<'_>) -> bool {
         && media_types.any(|media_type| has_essence(media_type, MULTIPART))
 }
 
+/// Whether a type is a decimal or a list of decimals.
 fn has_decimals(ty: &Type, defs: &[TypeDef]) -> bool {
     !matches!(ty, Type::Option(_)) && is_decimal(ty.item(), defs)
 }
 
+/// Returns a parameter's location. Its attribute decides first, then a placeholder in the path, and
+/// then its type and the method's `body`.
 fn place(
     param: &ParamSyntax<'_>,
     ty: &Type,
@@ -277,11 +304,7 @@ enum Encoding {
 
 fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
     match ty {
-        Type::Option(inner) | Type::List(inner, None)
-            if encoding(inner, defs) == Encoding::File && **inner == Type::Upload =>
-        {
-            Encoding::File
-        }
+        Type::Option(inner) | Type::List(inner, None) if **inner == Type::Upload => Encoding::File,
         Type::Option(inner) if encoding(inner, defs) == Encoding::Text => Encoding::OptionalText,
         Type::List(inner, None) if encoding(inner, defs) == Encoding::Text => Encoding::Texts,
         ty if is_text(ty, defs) => Encoding::Text,
@@ -303,12 +326,14 @@ fn misplaced(
     verb: Verb,
     defs: &[TypeDef],
 ) -> Option<Diagnostic> {
+    // An optional list in the query is checked like the list itself.
     if let (Place::Query, [Wrapper::Option, inner @ ..]) = (place, &ty.wrappers[..])
         && is_optional_list(&ty.ty, defs)
     {
         let list = TypeRef { ty: ty.ty.item().clone(), wrappers: inner.to_vec(), ..ty.clone() };
         return misplaced(place, &list, param, verb, defs);
     }
+
     let name = &ident_text(param.ident);
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
@@ -318,20 +343,24 @@ fn misplaced(
     }
     let takes_lists = !matches!(place, Place::Path | Place::Cookie | Place::Part)
         && !matches!(param.location(), Some("body" | "bytes"));
-    let help = redundant_option(&ty.ty, defs).filter(|_| takes_lists);
-    if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, encoding)) {
+    let help = match redundant_option(&ty.ty, defs) {
+        Some(help) if takes_lists => Some(help),
+        _ => unsupported_wrapper(place, ty, encoding),
+    };
+    if let Some(help) = help {
         return refuse(format!("the type of `{name}` isn't supported in this location"), help);
     }
     let needs_text = matches!(
         place,
         Place::Path | Place::Cookie | Place::Header | Place::Form | Place::QueryFields
     );
-    if let Some(described) = described_as_any(ty.ty.item(), defs).filter(|_| needs_text) {
+    if needs_text && let Some(described) = described_as_any(ty.ty.item(), defs) {
         return refuse(
             format!("`{name}` must be a scalar, but build.rs allows any JSON for `{described}`"),
             "give its `extern_type` the kind of the value, such as `ExternType::string()`",
         );
     }
+
     match place {
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
             if !verb.has_body() && verb != Verb::Delete =>
@@ -392,7 +421,7 @@ fn described_as_any<'a>(ty: &'a Type, defs: &'a [TypeDef]) -> Option<&'a str> {
     match ty {
         // `#[schema]` gives a type no name, and `RawValue` needs no `extern_type`.
         Type::Extern(ty) if ty.built_in || ["", "RawValue"].contains(&&*ty.name) => None,
-        Type::Extern(ty) => ty.kind.is_none().then_some(&ty.name),
+        Type::Extern(ty) if ty.kind.is_none() => Some(ty.name.as_str()),
         Type::Named(id) => match &defs[id.0].kind {
             TypeKind::Newtype(inner, _) => described_as_any(&inner.ty, defs),
             _ => None,
@@ -411,22 +440,28 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
             "take a struct of scalars, without an `Option` around it, or choose POST; for unknown keys or all headers, take a `Context`",
         );
     }
-    let data = flat_fields(&ty.ty, defs).into_iter().find(|field| {
-        field.ty.is_maybe()
-            || !is_json_number(field.ty.ty.item(), defs)
-                && !is_string_union(field.ty.ty.item(), defs)
-                && !is_optional_list(&field.ty.ty, defs)
-                && ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
-                    .contains(&encoding(&field.ty.ty, defs))
-    })?;
-    refuse(
-        format!("`{}` of `{name}` can't be written as a query parameter", data.name),
-        if data.flatten {
-            "flatten a plain struct, whose fields may be optional, or take each value as a parameter of its own"
-        } else {
-            "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST"
-        },
-    )
+
+    let field = flat_fields(&ty.ty, defs).into_iter().find(|field| !fits_query(&field.ty, defs))?;
+    let help = if field.flatten {
+        "flatten a plain struct, whose fields may be optional, or take each value as a parameter of its own"
+    } else {
+        "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST"
+    };
+    refuse(format!("`{}` of `{name}` can't be written as a query parameter", field.name), help)
+}
+
+/// Whether a field of this type can be written as a query parameter.
+fn fits_query(ty: &TypeRef, defs: &[TypeDef]) -> bool {
+    if ty.is_maybe() {
+        return false;
+    }
+    is_json_number(ty.ty.item(), defs)
+        || is_string_union(ty.ty.item(), defs)
+        || is_optional_list(&ty.ty, defs)
+        || matches!(
+            encoding(&ty.ty, defs),
+            Encoding::Text | Encoding::OptionalText | Encoding::Texts
+        )
 }
 
 /// Describes a response-only type and its replacement in requests.
@@ -470,13 +505,11 @@ fn redundant_option(ty: &Type, defs: &[TypeDef]) -> Option<&'static str> {
 
 /// Rejects `#[limit]` on a parameter that is neither a body nor a multipart part.
 fn misplaced_limit(place: Place, param: &ParamSyntax<'_>, span: Span) -> Option<Diagnostic> {
-    let limited = matches!(place, Place::Body | Place::Text | Place::Bytes | Place::Part);
-    param.limit.filter(|_| !limited).map(|_| {
-        Diagnostic::error(
-            "`#[limit]` applies only to a body or a multipart part",
-            span,
-            "this is neither",
-        )
-        .with_help("limit the length of a string with `#[garde(length(chars, max = 64))]`")
-    })
+    let takes_limit = matches!(place, Place::Body | Place::Text | Place::Bytes | Place::Part);
+    if param.limit.is_none() || takes_limit {
+        return None;
+    }
+    let message = "`#[limit]` applies only to a body or a multipart part";
+    let help = "limit the length of a string with `#[garde(length(chars, max = 64))]`";
+    Some(Diagnostic::error(message, span, "this is neither").with_help(help))
 }

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use syn::parse::Parser;
 use syn::spanned::Spanned;
-use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
+use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TraitItemFn, TypeParamBound};
 
 use super::package_files::Files;
-use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::{Method, Place, Type, Verb, is_bytes, lower_camel};
+use crate::diagnostics::{Diagnostic, Reporter, Span};
+use crate::model::{Method, Param, Place, Type, TypeId, Verb, is_bytes, lower_camel};
 use crate::parse::attributes::{Target, is_ours, stray};
 use crate::parse::cfg;
 use crate::parse::habits::Habit;
@@ -29,6 +29,12 @@ const HEADERS: [&str; 5] =
 const BUILT_IN: &str = "allow cfg cfg_attr clippy cold coverage deny deprecated diagnostic doc expect \
                         forbid inline must_use rust_analyzer rustfmt track_caller warn";
 
+/// The texts of a warning about a parameter that isn't read as its author probably expects.
+struct MisreadParam {
+    message: String,
+    cure: String,
+}
+
 impl Types<'_> {
     pub(crate) fn warn_of_habits(
         &mut self,
@@ -39,11 +45,7 @@ impl Types<'_> {
         self.warn_of_macros(module, service);
         self.warn_of_supertraits(module, service);
         if self.options.server {
-            // Without a root file, the crate's folder is a guess, which may lie outside the package.
-            let root = &*self.modules.crate_dir;
-            let is_crate = ["lib.rs", "main.rs"].iter().any(|name| root.join(name).is_file());
-            let own = self.modules.sources.path(self.modules.file(module)).and_then(Path::parent);
-            let files = Files::read(own.filter(|_| !is_crate).unwrap_or(root));
+            let files = Files::read(self.folder_to_search(module));
             self.check_implementations(service, methods, &files);
             self.warn_of_extractors(module, service, methods, &files);
             self.warn_of_unused(methods, &files);
@@ -52,6 +54,18 @@ impl Types<'_> {
                 self.warn_of_raw_result(method);
             }
         }
+    }
+
+    /// Returns the folder whose files are searched for implementations: that of the crate, or else
+    /// that of the service's `module`.
+    fn folder_to_search(&self, module: ModuleId) -> &Path {
+        let crate_dir = self.modules.crate_dir.as_path();
+        // Without a root file, the crate's folder is a guess, which may lie outside the package.
+        if ["lib.rs", "main.rs"].iter().any(|name| crate_dir.join(name).is_file()) {
+            return crate_dir;
+        }
+        let service_file = self.modules.sources.path(self.modules.file(module));
+        service_file.and_then(Path::parent).unwrap_or(crate_dir)
     }
 
     /// Warns once if a caller meets both lowerCamel parameters and snake-case fields.
@@ -63,23 +77,23 @@ impl Types<'_> {
                 && param.wire != param.name
                 && param.wire == lower_camel(&param.name)
         });
-        let Some((span, field)) = self.snake_case.first_key_value().filter(|_| has_camel_case)
-        else {
+        if !has_camel_case {
             return;
-        };
+        }
+        let Some((span, field)) = self.snake_case.first_key_value() else { return };
+
         let owners = match self.snake_case.len() {
             1 => format!("`{}`", field.owner),
-            all => format!("`{}` and {} more", field.owner, all - 1),
+            count => format!("`{}` and {} more", field.owner, count - 1),
         };
         let message =
             format!("`{}` is the name on the wire, while parameters are lowerCamel", field.name);
         let label = format!("expected `{}`", lower_camel(&field.name));
-        self.modules
-            .diagnostics
-            .push(Diagnostic::warning(message, *span, label).with_help(format!(
+        let help = format!(
             "put `#[serde(rename_all = \"camelCase\")]` on {owners}, or choose snake case for the \
              whole service with `.case(Case::Snake)`"
-        )));
+        );
+        self.modules.diagnostics.push(Diagnostic::warning(message, *span, label).with_help(help));
     }
 
     /// Warns of each attribute that is neither ours nor rustc's, unless `is_exempt` accepts it.
@@ -93,14 +107,15 @@ impl Types<'_> {
         let mut seen = BTreeSet::new();
         for written in list {
             let span = self.modules.span(module, written.span());
-            let mut all = vec![written.clone()];
-            if written.path().is_ident("cfg_attr") {
+            let attributes: Vec<Attribute> = if written.path().is_ident("cfg_attr") {
                 // Only the source still has the attributes of other builds, such as that of tests.
                 let text = self.modules.sources.text(span.file).get(span.range());
                 let parsed = Attribute::parse_outer.parse_str(text.unwrap_or_default());
-                all = parsed.iter().flatten().flat_map(cfg::wrapped).collect();
-            }
-            for attribute in &all {
+                parsed.iter().flatten().flat_map(cfg::wrapped).collect()
+            } else {
+                vec![written.clone()]
+            };
+            for attribute in &attributes {
                 let path = segments_of(attribute.path());
                 let name = last_name(attribute.path());
                 let is_known = name == "service"
@@ -117,6 +132,7 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of foreign attributes anywhere in the trait, and of methods that look private.
     fn warn_of_macros(&mut self, module: ModuleId, service: &ItemTrait) {
         let at =
             service.attrs.iter().position(|attribute| last_name(attribute.path()) == "service");
@@ -125,7 +141,7 @@ impl Types<'_> {
         self.warn_of_attributes(module, below, Target::Trait, |attribute| {
             last_name(attribute.path()) == "automock"
         });
-        // Only among methods without a body does one with a body look like a helper.
+
         let has_declarations = service
             .items
             .iter()
@@ -135,34 +151,9 @@ impl Types<'_> {
             self.warn_of_attributes(module, &function.attrs, Target::Method, |attribute| {
                 function.default.is_some() && last_name(attribute.path()) == "instrument"
             });
-            let hides = |attribute: &&Attribute| {
-                attribute.path().is_ident("doc")
-                    && attribute
-                        .meta
-                        .require_list()
-                        .is_ok_and(|list| words(list).contains("hidden"))
-            };
-            if let Some(attribute) = function.attrs.iter().find(hides)
-                && !has(&function.attrs, "hidden")
-            {
-                let span = self.modules.span(module, attribute.span());
-                let habit = Habit::named("+hidden");
-                self.warn_unless_kept(
-                    span,
-                    format!("`#[doc(hidden)]` {}", habit.problem),
-                    habit.cure,
-                );
-            }
-            let name = &function.sig.ident;
-            let has_verb =
-                name.to_string().split('_').next().and_then(Verb::from_attribute).is_some();
-            let is_set_apart = function.default.is_some() && has_declarations
-                || function.sig.generics.where_clause.is_some();
-            if is_set_apart
-                && function.sig.asyncness.is_some()
-                && !has_verb
-                && !function.attrs.iter().any(|attribute| is_ours(attribute, Target::Method))
-            {
+            self.warn_of_doc_hidden(module, &function.attrs);
+            if looks_like_helper(function, has_declarations) {
+                let name = &function.sig.ident;
                 let span = self.modules.span(module, name.span());
                 let message = format!("`{name}` looks like a helper, but is served to callers too");
                 self.warn_unless_kept(span, message, Habit::named("+helper").cure);
@@ -174,6 +165,18 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of a method that has `#[doc(hidden)]` but no `#[hidden]`.
+    fn warn_of_doc_hidden(&mut self, module: ModuleId, attrs: &[Attribute]) {
+        if let Some(attribute) = attrs.iter().find(|attribute| is_doc_hidden(attribute))
+            && !has(attrs, "hidden")
+        {
+            let span = self.modules.span(module, attribute.span());
+            let habit = Habit::named("+hidden");
+            let message = format!("`#[doc(hidden)]` {}", habit.problem);
+            self.warn_unless_kept(span, message, habit.cure);
+        }
+    }
+
     /// Warns if only a doc comment, such as `GET /books`, states a method's route.
     fn warn_of_documented_route(&mut self, method: &Method) {
         let mut words =
@@ -181,19 +184,23 @@ impl Types<'_> {
         let (Some(verb), Some(path)) = (words.next(), words.next()) else { return };
         let verb = verb.to_lowercase();
         let path = path.trim_end_matches(['.', ':']);
-        let Some(meant) = Verb::from_attribute(&verb).filter(|_| path.starts_with('/')) else {
+        let Some(documented_verb) = Verb::from_attribute(&verb) else { return };
+        if !path.starts_with('/') {
             return;
-        };
-        let is_true = meant == method.verb && path.ends_with(&method.path.to_string());
-        if method.route_span == method.span && !is_true {
+        }
+
+        let has_route_attribute = method.route_span != method.span;
+        let is_accurate =
+            documented_verb == method.verb && path.ends_with(&method.path.to_string());
+        if !has_route_attribute && !is_accurate {
             let message = format!(
                 "`{}` has the route `{} {}`, unlike its comment",
                 method.name,
                 method.verb.as_str(),
                 method.path
             );
-            let found = Diagnostic::error(message, method.span, "").tolerated().about("route");
-            self.push_unless_kept(found.with_help(format!("write `#[{verb}({path:?})]`")));
+            let warning = Diagnostic::error(message, method.span, "").tolerated().about("route");
+            self.push_unless_kept(warning.with_help(format!("write `#[{verb}({path:?})]`")));
         }
     }
 
@@ -218,13 +225,13 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of each supertrait that has an `async` method.
     fn warn_of_supertraits(&mut self, module: ModuleId, service: &ItemTrait) {
-        let is_async = |item: &TraitItem| matches!(item, TraitItem::Fn(function) if function.sig.asyncness.is_some());
         for bound in &service.supertraits {
             if let TypeParamBound::Trait(bound) = bound
                 && let Some(Resolved::Item(id)) =
                     self.modules.resolve(module, &segments_of(&bound.path))
-                && matches!(&*self.modules.item(id), Item::Trait(other) if other.items.iter().any(is_async))
+                && is_async_trait(&self.modules.item(id))
             {
                 let finding = Habit::named("supertrait").finding(bound, last_name(&bound.path));
                 self.modules.found(module, finding.tolerated(), Reporter::Build);
@@ -241,102 +248,173 @@ impl Types<'_> {
         methods: &[Method],
         files: &Files,
     ) {
-        let mut stated = BTreeSet::new();
-        for item in &service.items {
-            let TraitItem::Fn(function) = item else { continue };
-            for input in &function.sig.inputs {
-                if let FnArg::Typed(param) = input
-                    && let Pat::Ident(name) = &*param.pat
-                    && ["body", "cookie", "form", "header", "query"]
-                        .iter()
-                        .any(|place| has(&param.attrs, place))
-                {
-                    stated.insert(self.modules.span(module, name.ident.span()));
-                }
-            }
-        }
+        let located = self.params_with_location(module, service);
         let principal = methods.iter().find_map(Method::principal);
         let mut extractors = files.names_after("FromRequest", " for ");
+        // No `Context` names the principal, so its type is looked for in the package's files.
         if principal.is_none() && methods.iter().any(|method| !method.security.is_empty()) {
             for start in ["type Principal = ", "Jwt<", "Jwt::<", "Sessions<", "Sessions::<"] {
                 extractors.extend(files.names_after(start, ""));
             }
         }
-        let params = methods
-            .iter()
-            .flat_map(|method| method.params.iter().map(move |param| (method, param)));
-        for (method, param) in
-            params.filter(|(_, param)| param.place != Place::Path && !stated.contains(&param.span))
-        {
-            let name = &param.name;
-            let (message, cure) = match param.ty.ty.without_option() {
-                _ if HEADERS.contains(&&**name) => (
-                    format!("`{name}` isn't read from a header"),
-                    "put `#[header]` on it".to_owned(),
-                ),
-                Type::Named(id)
-                    if param.place == Place::Body
-                        && name == "form"
-                        && self.origins[id.0].name.contains("Form") =>
-                {
-                    (
-                        format!("`{name}` is read from a JSON body"),
-                        Habit::named("Form").cure.to_owned(),
-                    )
+
+        for method in methods {
+            for param in &method.params {
+                if param.place == Place::Path || located.contains(&param.span) {
+                    continue;
                 }
-                Type::Named(id)
-                    if param.place == Place::Body
-                        && let Item::Struct(item) =
-                            &*self.modules.item(self.origins[id.0].item)
-                        && derive_paths(&item.attrs)
-                            .iter()
-                            .any(|path| last_name(path) == "IntoParams") =>
-                {
-                    let habit = Habit::named("+IntoParams");
-                    (format!("`{}` {}", item.ident, habit.problem), habit.cure.to_owned())
-                }
-                Type::Named(id) => {
-                    let ty = &*self.origins[id.0].name;
-                    let extractor = extractors.iter().find(|(name, _)| *name == ty);
-                    let is_caller = principal == Some(&self.defs[id.0].rust)
-                        || ty.ends_with("Claims")
-                        || CALLERS.contains(&ty);
-                    let habit = match extractor {
-                        _ if ["AppState", "SharedState"].contains(&ty) => "State",
-                        _ if is_caller => "Claims",
-                        Some((_, file)) => {
-                            self.modules.sources.watch(file);
-                            "+FromRequest"
-                        }
-                        None => continue,
-                    };
-                    let cure = Habit::named(habit).cure.replace("Claims", ty);
-                    (
-                        format!(
-                            "`{name}` is read from the request, so callers can send any `{ty}`"
-                        ),
-                        cure,
-                    )
-                }
-                ty if ["body", "payload", "raw_body", "req_body"].contains(&&**name)
-                    && param.place == Place::Form
-                    && (*ty == Type::String || is_bytes(&param.ty))
-                    && method.params_in(Place::Form).count() == 1 =>
-                {
-                    let habit = Habit::named("String");
-                    (format!("`{name}` {}", habit.problem), habit.cure.to_owned())
-                }
-                _ => continue,
-            };
-            let place = match param.place {
-                Place::Body => "body",
-                Place::Form | Place::Part => "form",
-                _ => "query",
-            };
-            let help = format!("{cure}. If it is right as it is, write `#[{place}]` before it");
-            self.modules
-                .diagnostics
-                .push(Diagnostic::error(message, param.span, "").with_help(help).tolerated());
+                let Some(MisreadParam { message, cure }) =
+                    self.misread_param(method, param, principal, &extractors)
+                else {
+                    continue;
+                };
+
+                let place = match param.place {
+                    Place::Body => "body",
+                    Place::Form | Place::Part => "form",
+                    _ => "query",
+                };
+                let help = format!("{cure}. If it is right as it is, write `#[{place}]` before it");
+                let error = Diagnostic::error(message, param.span, "").with_help(help);
+                self.modules.diagnostics.push(error.tolerated());
+            }
         }
     }
+
+    /// Returns the spans of the names of the parameters that have a location other than `#[path]`.
+    fn params_with_location(&self, module: ModuleId, service: &ItemTrait) -> BTreeSet<Span> {
+        const LOCATIONS: [&str; 5] = ["body", "cookie", "form", "header", "query"];
+
+        let mut spans = BTreeSet::new();
+        for item in &service.items {
+            let TraitItem::Fn(function) = item else { continue };
+            for input in &function.sig.inputs {
+                if let FnArg::Typed(param) = input
+                    && let Pat::Ident(name) = &*param.pat
+                    && LOCATIONS.iter().any(|location| has(&param.attrs, location))
+                {
+                    spans.insert(self.modules.span(module, name.ident.span()));
+                }
+            }
+        }
+        spans
+    }
+
+    /// Describes a parameter whose name or type suggests that it is meant to be read differently.
+    /// `extractors` are the names of the package's extractor types, each with its file.
+    fn misread_param(
+        &mut self,
+        method: &Method,
+        param: &Param,
+        principal: Option<&str>,
+        extractors: &[(&str, &Path)],
+    ) -> Option<MisreadParam> {
+        let name = &param.name;
+        if HEADERS.contains(&name.as_str()) {
+            return Some(MisreadParam {
+                message: format!("`{name}` isn't read from a header"),
+                cure: "put `#[header]` on it".to_owned(),
+            });
+        }
+
+        if let Type::Named(id) = *param.ty.ty.without_option() {
+            if param.place == Place::Body
+                && let Some(misread) = self.misread_json_body(name, id)
+            {
+                return Some(misread);
+            }
+            return self.misread_extractor(name, id, principal, extractors);
+        }
+
+        if looks_like_raw_body(method, param) {
+            let habit = Habit::named("String");
+            let message = format!("`{name}` {}", habit.problem);
+            return Some(MisreadParam { message, cure: habit.cure.to_owned() });
+        }
+        None
+    }
+
+    /// Describes a JSON body called `name` that is probably meant as a form or as the query.
+    fn misread_json_body(&self, name: &str, id: TypeId) -> Option<MisreadParam> {
+        let origin = &self.origins[id.0];
+        if name == "form" && origin.name.contains("Form") {
+            return Some(MisreadParam {
+                message: format!("`{name}` is read from a JSON body"),
+                cure: Habit::named("Form").cure.to_owned(),
+            });
+        }
+        if let Item::Struct(item) = &*self.modules.item(origin.item)
+            && derive_paths(&item.attrs).iter().any(|path| last_name(path) == "IntoParams")
+        {
+            let habit = Habit::named("+IntoParams");
+            let message = format!("`{}` {}", item.ident, habit.problem);
+            return Some(MisreadParam { message, cure: habit.cure.to_owned() });
+        }
+        None
+    }
+
+    /// Describes a parameter called `name` whose type looks like the application's state, the
+    /// caller's identity or another extractor.
+    fn misread_extractor(
+        &mut self,
+        name: &str,
+        id: TypeId,
+        principal: Option<&str>,
+        extractors: &[(&str, &Path)],
+    ) -> Option<MisreadParam> {
+        let ty = self.origins[id.0].name.as_str();
+        let is_caller = principal == Some(self.defs[id.0].rust.as_str())
+            || ty.ends_with("Claims")
+            || CALLERS.contains(&ty);
+        let habit = if ["AppState", "SharedState"].contains(&ty) {
+            "State"
+        } else if is_caller {
+            "Claims"
+        } else {
+            let (_, file) = extractors.iter().find(|(extractor, _)| *extractor == ty)?;
+            self.modules.sources.watch(file);
+            "+FromRequest"
+        };
+        Some(MisreadParam {
+            message: format!("`{name}` is read from the request, so callers can send any `{ty}`"),
+            cure: Habit::named(habit).cure.replace("Claims", ty),
+        })
+    }
+}
+
+fn is_doc_hidden(attribute: &Attribute) -> bool {
+    attribute.path().is_ident("doc")
+        && attribute.meta.require_list().is_ok_and(|list| words(list).contains("hidden"))
+}
+
+/// Whether an `async` method stands out by its body or its `where` clause, and has neither a verb
+/// in its name nor one of doudou's attributes.
+///
+/// `has_declarations` says whether any method of the trait lacks a body. A body stands out only
+/// then.
+fn looks_like_helper(function: &TraitItemFn, has_declarations: bool) -> bool {
+    let name = function.sig.ident.to_string();
+    let has_verb = name.split('_').next().and_then(Verb::from_attribute).is_some();
+    let stands_out = (function.default.is_some() && has_declarations)
+        || function.sig.generics.where_clause.is_some();
+    stands_out
+        && function.sig.asyncness.is_some()
+        && !has_verb
+        && !function.attrs.iter().any(|attribute| is_ours(attribute, Target::Method))
+}
+
+/// Whether an item is a trait with an `async` method.
+fn is_async_trait(item: &Item) -> bool {
+    let Item::Trait(item) = item else { return false };
+    item.items
+        .iter()
+        .any(|member| matches!(member, TraitItem::Fn(function) if function.sig.asyncness.is_some()))
+}
+
+/// Whether a parameter is the only field of a form, and has the name and type of a raw body.
+fn looks_like_raw_body(method: &Method, param: &Param) -> bool {
+    ["body", "payload", "raw_body", "req_body"].contains(&param.name.as_str())
+        && param.place == Place::Form
+        && (*param.ty.ty.without_option() == Type::String || is_bytes(&param.ty))
+        && method.params_in(Place::Form).count() == 1
 }

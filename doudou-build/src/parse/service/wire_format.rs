@@ -20,7 +20,7 @@ impl Types<'_> {
         module: ModuleId,
         attrs: &[Attribute],
     ) -> Option<Envelope> {
-        let span = attrs.iter().find(|own| own.path().is_ident("envelope"))?.span();
+        let span = attrs.iter().find(|attribute| attribute.path().is_ident("envelope"))?.span();
         let EnvelopeSyntax::Declared(envelope) =
             OperationSyntax::read(attrs, &mut Vec::new()).envelope?
         else {
@@ -45,11 +45,13 @@ impl Types<'_> {
         if !matches!(syntax.operation.envelope, Some(EnvelopeSyntax::Declared(_))) {
             return false;
         }
-        if let Some(own) = syntax.function.attrs.iter().find(|own| own.path().is_ident("envelope"))
+        let attrs = &syntax.function.attrs;
+        if let Some(attribute) =
+            attrs.iter().find(|attribute| attribute.path().is_ident("envelope"))
         {
             let message = "an envelope is declared on the trait";
             let help = "move it there; a method takes only `#[envelope(false)]`";
-            self.refuse::<()>(module, own.span(), message, Some(help.into()));
+            self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
             return false;
         }
         verb != Verb::Head && output.is_none_or(|output| self.is_only_json(&output.ty))
@@ -114,7 +116,7 @@ impl Types<'_> {
     ) -> Option<u16> {
         let attribute = self.single_attribute(module, attrs, "invalid")?;
         match attribute.parse_args::<syn::LitInt>().and_then(|literal| literal.base10_parse()) {
-            // Clients react to the others: they log in, or repeat the request.
+            // After one of the excluded statuses, a client logs in or repeats the request.
             Ok(status @ 400..=499) if ![401, 407, 408, 425, 429].contains(&status) => Some(status),
             _ => {
                 let message = "`#[invalid]` takes a 4xx status that asks for no login and no retry";

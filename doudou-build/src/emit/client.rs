@@ -87,70 +87,78 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
 
 /// Emits a setter for each authentication scheme, and `with_context`.
 fn push_credentials(service: &Service, code: &mut Code) {
-    let mut push = |docs: &str, signature: &str, call: &str| {
-        lines!(code, "\n/// Returns a client that {docs}.\n#[must_use]");
-        lines!(code, "pub fn {signature} -> Self {{");
-        lines!(code, "let client = self.client.{call};\nSelf {{ client }}\n}}");
-    };
-    for (scheme, function) in service.credential_setters() {
-        let function = service.client_function(&function);
-        match scheme {
-            Scheme::Basic => push(
-                "uses HTTP Basic authentication",
-                &format!("{function}(self, user: &str, password: &str)"),
-                "with_basic(user, password)",
-            ),
-            Scheme::Bearer => push(
-                "sends a bearer token",
-                &format!("{function}(self, token: &str)"),
-                "with_bearer(token)",
-            ),
-            Scheme::Token { prefix } => push(
-                &format!("sends `Authorization: {prefix} …`"),
-                &format!("{function}(self, token: &str)"),
-                &format!(
-                    "with_api_key(::doudou_rt::KeyPlace::Header, \"authorization\", &[{prefix:?}, token].join(\" \"))"
-                ),
-            ),
-            Scheme::ApiKey { place, name } => push(
-                &format!("sends an API key in the {place} `{}`", name.escape_debug()),
-                &format!("{function}(self, key: &str)"),
-                &format!("with_api_key(::doudou_rt::KeyPlace::{}, {name:?}, key)", pascal(place)),
-            ),
-        }
-    }
-    let usual = "with_client_credentials";
     let setters = service.credential_setters();
-    if setters.iter().any(|(scheme, _)| **scheme == Scheme::Bearer)
-        && setters.iter().all(|(_, function)| function != usual)
-    {
+    for (scheme, function) in &setters {
+        push_scheme_setter(scheme, &service.client_function(function), code);
+    }
+
+    let usual = "with_client_credentials";
+    let takes_bearer = setters.iter().any(|(scheme, _)| **scheme == Scheme::Bearer);
+    let is_name_free = setters.iter().all(|(_, function)| function != usual);
+    if takes_bearer && is_name_free {
         let name = service.client_function(usual);
-        push(
+        push_setter(
             "fetches and renews its bearer token at a provider",
             &format!("{name}(self, credentials: ::doudou_rt::client::ClientCredentials)"),
             &format!("{usual}(credentials)"),
+            code,
         );
     }
-    push(
+
+    let with_context = service.client_function("with_context");
+    push_setter(
         "propagates the id and the trace of a request",
-        &format!(
-            "{}<P>(self, context: &::doudou_rt::Context<P>)",
-            service.client_function("with_context")
-        ),
+        &format!("{with_context}<P>(self, context: &::doudou_rt::Context<P>)"),
         "with_context(context)",
+        code,
     );
 }
 
+/// Emits the setter named `function`, which takes the credentials of a scheme.
+fn push_scheme_setter(scheme: &Scheme, function: &str, code: &mut Code) {
+    match scheme {
+        Scheme::Basic => push_setter(
+            "uses HTTP Basic authentication",
+            &format!("{function}(self, user: &str, password: &str)"),
+            "with_basic(user, password)",
+            code,
+        ),
+        Scheme::Bearer => push_setter(
+            "sends a bearer token",
+            &format!("{function}(self, token: &str)"),
+            "with_bearer(token)",
+            code,
+        ),
+        Scheme::Token { prefix } => push_setter(
+            &format!("sends `Authorization: {prefix} …`"),
+            &format!("{function}(self, token: &str)"),
+            &format!(
+                "with_api_key(::doudou_rt::KeyPlace::Header, \"authorization\", &[{prefix:?}, token].join(\" \"))"
+            ),
+            code,
+        ),
+        Scheme::ApiKey { place, name } => push_setter(
+            &format!("sends an API key in the {place} `{}`", name.escape_debug()),
+            &format!("{function}(self, key: &str)"),
+            &format!("with_api_key(::doudou_rt::KeyPlace::{}, {name:?}, key)", pascal(place)),
+            code,
+        ),
+    }
+}
+
+/// Emits a function that applies `call` to the runtime's client. `docs` completes the sentence
+/// "Returns a client that …".
+fn push_setter(docs: &str, signature: &str, call: &str, code: &mut Code) {
+    lines!(code, "\n/// Returns a client that {docs}.\n#[must_use]");
+    lines!(code, "pub fn {signature} -> Self {{");
+    lines!(code, "let client = self.client.{call};\nSelf {{ client }}\n}}");
+}
+
+/// Emits the function that calls a method. `rivalled` names the methods whose path parameters could
+/// select another route.
 fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, code: &mut Code) {
     code.push("\n");
-    // rustdoc takes the `#` of a raw identifier for the start of a fragment.
-    let declaration = format!("{}::{}", service.rust.replace("r#", ""), method.name);
-    let route =
-        format!("`{} {}`, declared by\n[`{declaration}`].", method.verb.as_str(), method.path);
-    let errors = "# Errors\nFails if the service is unreachable or returns an error.";
-    let docs: Vec<&str> =
-        [&*method.docs, &*route, errors].into_iter().filter(|part| !part.is_empty()).collect();
-    code.docs(&docs.join("\n\n"));
+    code.docs(&method_docs(service, method));
     push_deprecation(service, method, code);
     if method.deprecated {
         code.push("#[deprecated]");
@@ -162,6 +170,7 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
     // With this, rustc makes machine code only of the methods that a program calls.
     code.push("#[inline]");
     lines!(code, "pub fn {signature} -> ::doudou_rt::client::Call<{output}, {error}> {{");
+
     code.push("self.client");
     code.indent();
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
@@ -178,18 +187,32 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
     if let Some(constant) = envelope::constant(service, method) {
         lines!(code, ".enveloped(&{constant})");
     }
+
     let mut arguments: Vec<_> =
         method.params.iter().filter(|param| param.place != Place::Path).collect();
-    // The parts decide whether such a body is JSON.
+    // A body that may be a multipart form comes last, because the parts decide whether it is JSON.
     arguments.sort_by_key(|param| param.takes_parts());
     for param in arguments {
         push_argument(service, param, code);
     }
+
     push_send(service, method, code);
     replies::decode::push_expected(service, method, code);
     super::shapes::push_call_limit(service, method, code);
     code.dedent();
     code.push("}");
+}
+
+/// Returns the doc comment of a client's function: the method's own, its route, and its errors.
+fn method_docs(service: &Service, method: &Method) -> String {
+    // rustdoc takes the `#` of a raw identifier for the start of a fragment.
+    let declaration = format!("{}::{}", service.rust.replace("r#", ""), method.name);
+    let route =
+        format!("`{} {}`, declared by\n[`{declaration}`].", method.verb.as_str(), method.path);
+    let errors = "# Errors\nFails if the service is unreachable or returns an error.";
+    let docs: Vec<&str> =
+        [&*method.docs, &*route, errors].into_iter().filter(|part| !part.is_empty()).collect();
+    docs.join("\n\n")
 }
 
 /// Emits the call options set by `#[annotation]`.

@@ -15,15 +15,21 @@ impl Code {
     pub fn push(&mut self, lines: &str) {
         for line in lines.lines() {
             let line = line.trim();
-            if line.starts_with(['}', ')', ']'])
-                || (line == "{" && std::mem::take(&mut self.in_where))
-            {
-                self.depth = self.depth.saturating_sub(1);
+            let ends_where = self.in_where && line == "{";
+            if ends_where {
+                self.in_where = false;
             }
+            if ends_where || line.starts_with(['}', ')', ']']) {
+                self.dedent();
+            }
+
             super::wrap::push(&mut self.text, self.depth, line);
-            self.in_where |= line == "where";
-            if line == "where" || line.ends_with(['{', '(', '[']) && !line.starts_with("//") {
-                self.depth += 1;
+
+            let starts_where = line == "where";
+            let opens_block = line.ends_with(['{', '(', '[']) && !line.starts_with("//");
+            self.in_where |= starts_where;
+            if starts_where || opens_block {
+                self.indent();
             }
         }
     }

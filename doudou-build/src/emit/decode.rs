@@ -434,7 +434,7 @@ fn push_single_param(
         Place::Cookie => from_headers("cookie_alike"),
         Place::Body | Place::Text | Place::Bytes => {
             let rpc = if method.reads_message(service) { Some(rpc.as_str()) } else { None };
-            request::push_body_decoder(service, method, param, [parts, bytes], rpc, code);
+            request::push_body_decoder(service, method, param, parts, bytes, rpc, code);
             return;
         }
         Place::Query | Place::QueryFields | Place::Form | Place::Part => return,

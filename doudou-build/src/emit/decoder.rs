@@ -35,27 +35,38 @@ pub(super) fn of(service: &Service, method: &Method) -> String {
 /// finds them anyway.
 pub(super) fn examined_body<'m>(service: &Service, method: &'m Method) -> Option<&'m Param> {
     let body = method.params_in(Place::Body).next()?;
-    let [has_optional, _] = nested_keys(service, body);
+    let deserves_warning =
+        method.idempotency_key.is_some() || nested_keys(service, body).has_optional;
     let is_checked = shapes::checked(service, &body.ty.ty).is_some();
-    (!is_checked && (method.idempotency_key.is_some() || has_optional)).then_some(body)
+    if deserves_warning && !is_checked { Some(body) } else { None }
 }
 
-/// Returns whether a parameter has an optional field, and whether it has [`unread_keys`], at any depth.
-fn nested_keys(service: &Service, param: &Param) -> [bool; 2] {
-    let reached = service.nested_keys.get_or_init(|| {
-        let defs = &service.types;
-        let graph = graph::of(defs, 0, |def| def.kind.parts());
-        let kinds: [fn(&TypeDef) -> bool; 2] = [
-            |def| def.kind.fields().iter().any(|field| !field.required),
-            |def| unread_keys(def).next().is_some(),
-        ];
-        kinds.map(|has| graph::first_reached(&graph, (0..defs.len()).filter(|at| has(&defs[*at]))))
+/// The kinds of keys that a parameter has at any depth.
+struct NestedKeys {
+    /// Whether it has an optional field.
+    has_optional: bool,
+    /// Whether it has [`unread_keys`].
+    has_unread: bool,
+}
+
+fn nested_keys(service: &Service, param: &Param) -> NestedKeys {
+    let [with_optional, with_unread] =
+        service.nested_keys.get_or_init(|| find_nested_keys(&service.types));
+    let mut keys = NestedKeys { has_optional: false, has_unread: false };
+    param.ty.ty.each_named(&mut |id| {
+        keys.has_optional |= with_optional[id.0].is_some();
+        keys.has_unread |= with_unread[id.0].is_some();
     });
-    reached.each_ref().map(|nested| {
-        let mut found = false;
-        param.ty.ty.each_named(&mut |id| found |= nested[id.0].is_some());
-        found
-    })
+    keys
+}
+
+/// Returns two lists by type: a type in it with an optional field, and one with [`unread_keys`].
+fn find_nested_keys(defs: &[TypeDef]) -> [Vec<Option<usize>>; 2] {
+    let graph = graph::of(defs, 0, |def| def.kind.parts());
+    let with_optional =
+        (0..defs.len()).filter(|&at| defs[at].kind.fields().iter().any(|field| !field.required));
+    let with_unread = (0..defs.len()).filter(|&at| unread_keys(&defs[at]).next().is_some());
+    [graph::first_reached(&graph, with_optional), graph::first_reached(&graph, with_unread)]
 }
 
 /// Lists the keys that a type writes, but doesn't read.
@@ -68,8 +79,7 @@ fn unread_keys(def: &TypeDef) -> impl Iterator<Item = &str> {
 
 /// Lists the [`unread_keys`] of all types of a request.
 fn unread<'s>(service: &'s Service, method: &'s Method) -> BTreeSet<&'s str> {
-    let params =
-        method.params.iter().filter(|param| matches!(nested_keys(service, param), [_, true]));
+    let params = method.params.iter().filter(|param| nested_keys(service, param).has_unread);
     let ids = reachable(params.map(|param| &param.ty.ty), &service.types);
     ids.into_iter().flat_map(|id| unread_keys(service.type_def(id))).collect()
 }
@@ -83,7 +93,6 @@ fn names_file(service: &Service, method: &Method, param: &Param) -> bool {
     let has_file = method.may_send(service, BodyFormat::Download)
         || method.params.iter().any(|other| *other.ty.ty.item() == Type::Upload)
         || words.any(|word| FILES.contains(&word));
-    has_file
-        && param.ty.ty == Type::String
-        && !param.name.rsplit('_').next().is_some_and(|last| IDS.contains(&last))
+    let is_id = param.name.rsplit('_').next().is_some_and(|last| IDS.contains(&last));
+    has_file && param.ty.ty == Type::String && !is_id
 }

@@ -36,8 +36,10 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
     } else {
         String::new()
     };
+
     let enveloped = service.methods.iter().filter(|method| method.has_envelope);
-    for error in enveloped.map(|method| method.error).collect::<BTreeSet<_>>() {
+    let errors: BTreeSet<Option<usize>> = enveloped.map(|method| method.error).collect();
+    for error in errors {
         let owner = error.map_or("doudou_rt::Error", |error| &service.errors[error].name);
         lines!(code, "\n/// The envelope of the methods that fail with `{owner}`.");
         let name = constant_for(error);

@@ -27,14 +27,14 @@ fn type_name(service: &Service) -> String {
 }
 
 /// Lists the error enums that have a variant with `#[from_problem]`, with their indices.
-fn converting(service: &Service) -> impl Iterator<Item = (usize, &ErrorDef)> {
+fn converting_enums(service: &Service) -> impl Iterator<Item = (usize, &ErrorDef)> {
     let errors = service.errors.iter().enumerate();
     errors.filter(|(_, error)| error.variants.iter().any(|variant| variant.from_problem))
 }
 
 /// Whether some methods have an error format of their own.
 pub(super) fn depends_on_route(service: &Service) -> bool {
-    service.envelope.is_some() || converting(service).next().is_some()
+    service.envelope.is_some() || converting_enums(service).next().is_some()
 }
 
 /// Whether the server converts any problem details.
@@ -68,11 +68,15 @@ pub(super) fn of_request(service: &Service, route: &str) -> String {
 }
 
 fn of_route(service: &Service, route: &str) -> String {
-    if depends_on_route(service) { format!("error_format({route})") } else { common(service) }
+    if depends_on_route(service) {
+        format!("error_format({route})")
+    } else {
+        default_format(service)
+    }
 }
 
 /// Returns the expression for the format of the routes without one of their own.
-fn common(service: &Service) -> String {
+fn default_format(service: &Service) -> String {
     if service.error_format.is_some() {
         format!("Some({FORMAT}::Custom(error_response))")
     } else {
@@ -82,21 +86,26 @@ fn common(service: &Service) -> String {
 
 /// Emits the encoder of each enum with `#[from_problem]`, and the function that chooses a format.
 fn push_choice(service: &Service, code: &mut Code) {
-    let mut routes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut routes_by_format: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (route, method) in service.methods.iter().enumerate() {
         if let Some(constant) = envelope::constant(service, method) {
-            routes.entry(format!("Envelope(&{constant})")).or_default().push(route.to_string());
+            let format = format!("Envelope(&{constant})");
+            routes_by_format.entry(format).or_default().push(route.to_string());
         }
     }
-    for (index, error) in converting(service) {
-        let users = service.methods.iter().enumerate();
-        let users = users.filter(|(_, method)| method.error == Some(index) && !method.has_envelope);
-        let users: Vec<_> = users.map(|(route, _)| route.to_string()).collect();
-        if !users.is_empty() {
-            routes.insert(format!("Custom(error_response_{index})"), users);
+    for (index, error) in converting_enums(service) {
+        let mut routes = Vec::new();
+        for (route, method) in service.methods.iter().enumerate() {
+            if method.error == Some(index) && !method.has_envelope {
+                routes.push(route.to_string());
+            }
+        }
+        if !routes.is_empty() {
+            routes_by_format.insert(format!("Custom(error_response_{index})"), routes);
             push_conversion(service, index, error, code);
         }
     }
+
     lines!(
         code,
         "
@@ -105,17 +114,18 @@ fn push_choice(service: &Service, code: &mut Code) {
         fn error_format(route: ::core::option::Option<usize>) -> ::core::option::Option<{FORMAT}> {{
             match route {{"
     );
-    for (format, routes) in routes {
+    for (format, routes) in routes_by_format {
         lines!(code, "Some({}) => Some({FORMAT}::{format}),", routes.join(" | "));
     }
     if service.envelope.is_some() {
         lines!(code, "None => Some({FORMAT}::Envelope(&ENVELOPE)),");
     }
-    lines!(code, "_ => {},\n}}\n}}", common(service));
+    lines!(code, "_ => {},\n}}\n}}", default_format(service));
 }
 
+/// Emits `error_response_<index>`, the encoder of an enum with `#[from_problem]`.
 fn push_conversion(service: &Service, index: usize, error: &ErrorDef, code: &mut Code) {
-    let other = if service.error_format.is_some() {
+    let fallback = if service.error_format.is_some() {
         "error_response(problem)"
     } else {
         "problem.into_response()"
@@ -130,36 +140,41 @@ fn push_conversion(service: &Service, index: usize, error: &ErrorDef, code: &mut
             let error = match status {{",
         error.name
     );
+
+    // Each value of `#[status]` gets one arm, the narrowest first. Of several variants with the
+    // same value, one with `#[from_problem]` is preferred.
     let mut variants: Vec<_> = error.variants.iter().collect();
     variants.sort_by_key(|variant| (variant.statuses, !variant.from_problem));
     variants.dedup_by_key(|variant| variant.statuses);
     for variant in variants {
         let statuses = variant.statuses.range();
         if variant.from_problem {
-            lines!(code, "{statuses:?} => {}::{},", error.rust, filled(variant));
+            lines!(code, "{statuses:?} => {}::{},", error.rust, variant_from_problem(variant));
         } else {
-            lines!(code, "{statuses:?} => return {other},");
+            lines!(code, "{statuses:?} => return {fallback},");
         }
     }
-    lines!(code, "_ => return {other},\n}};");
+    lines!(code, "_ => return {fallback},\n}};");
     code.push("::doudou_rt::ProblemType::to_problem(&error).into_response()\n}");
 }
 
 /// Returns the expression that makes a variant from `status` and `problem`.
-fn filled(ErrorVariant { ident, reply, .. }: &ErrorVariant) -> String {
-    let status = reply.status_field.iter().map(|field| format!("{field}: status"));
-    let headers = reply
-        .headers
-        .iter()
-        .map(|header| format!("{}: ::core::default::Default::default()", header.ident));
-    let body = reply.body.iter().map(|body| match body.ty.ty {
-        Type::String => format!(
-            "{}: problem.detail.unwrap_or_else(|| problem.title.into_owned()).into()",
-            body.ident
-        ),
-        _ => format!("{}: ::core::convert::From::from(problem)", body.ident),
-    });
-    format!("{ident} {{ {} }}", status.chain(headers).chain(body).collect::<Vec<_>>().join(", "))
+fn variant_from_problem(ErrorVariant { ident, reply, .. }: &ErrorVariant) -> String {
+    let mut fields = Vec::new();
+    if let Some(field) = &reply.status_field {
+        fields.push(format!("{field}: status"));
+    }
+    for header in &reply.headers {
+        fields.push(format!("{}: ::core::default::Default::default()", header.ident));
+    }
+    if let Some(body) = &reply.body {
+        let value = match body.ty.ty {
+            Type::String => "problem.detail.unwrap_or_else(|| problem.title.into_owned()).into()",
+            _ => "::core::convert::From::from(problem)",
+        };
+        fields.push(format!("{}: {value}", body.ident));
+    }
+    format!("{ident} {{ {} }}", fields.join(", "))
 }
 
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
@@ -176,6 +191,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     }
 }
 
+/// Emits the server's `error_response`. `format` is the type of `#[errors]`.
 fn push_encoder(service: &Service, format: &TypeRef, code: &mut Code) {
     lines!(
         code,
@@ -194,6 +210,7 @@ fn push_encoder(service: &Service, format: &TypeRef, code: &mut Code) {
     code.push("};\nencode().unwrap_or_else(::doudou_rt::codec::Rejection::into_response)\n}");
 }
 
+/// Emits the client's error type, whose body has the type of `#[errors]`.
 fn push_type(service: &Service, format: &TypeRef, code: &mut Code) {
     let name = type_name(service);
     let rust = &format.rust;
@@ -226,6 +243,7 @@ fn push_type(service: &Service, format: &TypeRef, code: &mut Code) {
     }
 }
 
+/// Implements `ProblemType` for the client's error type.
 fn push_decoder(service: &Service, format: &TypeRef, code: &mut Code) {
     lines!(
         code,

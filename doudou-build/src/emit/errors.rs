@@ -8,27 +8,24 @@ use super::replies::encode::Access;
 use super::replies::{decode, encode};
 use crate::model::{ErrorDef, ErrorVariant, Service, Statuses};
 
-pub(super) fn emit(service: &Service, errors: &[&ErrorDef], serves: bool, code: &mut Code) {
+/// Implements `ProblemType` for each of the `errors` that this crate declares.
+pub(super) fn emit(service: &Service, errors: &[&ErrorDef], has_server: bool, code: &mut Code) {
     // The enum of a path dependency has its implementation there.
     for error in errors.iter().filter(|error| !error.rust.starts_with("::")) {
-        push_error(service, error, serves, code);
+        lines!(code, "\nimpl ::doudou_rt::ProblemType for {} {{", error.rust);
+        push_to_problem(error, has_server, code);
+        push_from_problem(service, error, code);
+        code.push("}");
     }
 }
 
-fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code) {
-    lines!(
-        code,
-        "
-        impl ::doudou_rt::ProblemType for {} {{
-            fn to_problem(&self) -> ::doudou_rt::Problem {{
-                match self {{",
-        error.rust
-    );
+fn push_to_problem(error: &ErrorDef, has_server: bool, code: &mut Code) {
+    code.push("fn to_problem(&self) -> ::doudou_rt::Problem {\nmatch self {");
     for variant in &error.variants {
         push_write(variant, code);
     }
     // A client's copy of the enum may lack the internal variants.
-    let causes = if serves { &error.causes[..] } else { &[] };
+    let causes = if has_server { &error.causes[..] } else { &[] };
     for (variant, field) in causes {
         let convert = "::doudou_rt::codec::of_cause(self, cause)";
         lines!(code, "Self::{variant} {{ {field}: cause, .. }} => {convert},");
@@ -37,9 +34,14 @@ fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code
         code.push("_ => ::doudou_rt::Problem::internal(self),");
     }
     code.push("}\n}\n\n");
+}
+
+fn push_from_problem(service: &Service, error: &ErrorDef, code: &mut Code) {
     code.push(
         "fn from_problem(problem: ::doudou_rt::Problem) -> Result<Self, ::doudou_rt::Problem> {",
     );
+
+    // A variant that is sent as problem details is recognised by its code.
     let (problems, declared): (Vec<_>, _) =
         error.variants.iter().partition(|variant| variant.is_problem);
     if let [only] = problems[..] {
@@ -55,8 +57,9 @@ fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code
         }
         code.push("_ => {}\n}");
     }
+
     push_read_declared(service, declared, code);
-    code.push("Err(problem)\n}\n}");
+    code.push("Err(problem)\n}");
 }
 
 /// Emits code that tries the variants with a body of their own, the most specific first.
@@ -68,18 +71,14 @@ fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code:
     if variants.iter().any(may_be_unrouted) {
         code.push("if problem.is_unrouted() {\nreturn Err(problem);\n}");
     }
+
     variants.sort_by_key(|variant| (variant.statuses, variant.reply.format));
-    // The last media type of a status also takes the responses with a wrong one.
-    let mut strict = vec![false; variants.len()];
-    for (at, [variant, next]) in variants.array_windows().enumerate().rev() {
-        strict[at] = next.statuses == variant.statuses
-            && (strict[at + 1] || next.reply.media_types() != variant.reply.media_types());
-    }
-    for (variant, is_strict) in variants.iter().zip(strict) {
+    let needs_exact_type = need_exact_media_type(&variants);
+    for (variant, needs_exact_type) in variants.iter().zip(needs_exact_type) {
         // For these, the service itself sends no problem details.
         let is_converted = service.error_format.is_some()
             || variant.from_problem && matches!(variant.statuses, Statuses::Exact(_));
-        let function = if is_strict {
+        let function = if needs_exact_type {
             "is"
         } else if is_converted {
             "fits"
@@ -96,21 +95,29 @@ fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code:
     }
 }
 
+/// Returns for each of the sorted variants whether a response must have its exact media type. That
+/// is so if a later variant has the same statuses and other media types. The last media type of a
+/// status thus also takes the responses with a wrong one.
+fn need_exact_media_type(sorted: &[&ErrorVariant]) -> Vec<bool> {
+    let mut is_exact = vec![false; sorted.len()];
+    for (at, [variant, next]) in sorted.array_windows().enumerate().rev() {
+        is_exact[at] = next.statuses == variant.statuses
+            && (is_exact[at + 1] || next.reply.media_types() != variant.reply.media_types());
+    }
+    is_exact
+}
+
+/// Emits the arm of `to_problem` for one variant.
 fn push_write(variant: &ErrorVariant, code: &mut Code) {
     let bindings = encode::bindings(&variant.reply);
-    let members = variant.fields.iter().filter(|field| !field.write_only).map(|field| &field.ident);
-    let fields: Vec<&str> = members.chain(&bindings).map(String::as_str).collect();
-    let pattern = match (variant.braces, variant.fields.iter().all(|field| !field.write_only)) {
-        (false, _) => String::new(),
-        (true, _) if fields.is_empty() => " { .. }".to_owned(),
-        (true, true) => format!(" {{ {} }}", fields.join(", ")),
-        (true, false) => format!(" {{ {}, .. }}", fields.join(", ")),
-    };
+    let pattern = fields_pattern(variant, &bindings);
     let ident = &variant.ident;
     let wire = &variant.code;
     let status = variant.status;
+    // Such a variant has no status, header or body field, so its arm builds no response.
     let is_plain = variant.is_problem && bindings.is_empty();
     let block = if is_plain { "" } else { "{\n" };
+
     lines!(code, "Self::{ident}{pattern} => {block}::doudou_rt::Problem::new({status})");
     code.indent();
     lines!(code, ".with_code({wire:?})");
@@ -124,6 +131,7 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
         code.push(".with_detail(self),");
         return code.dedent();
     }
+
     let function = if variant.is_problem { "with_head" } else { "with_response" };
     lines!(code, ".with_detail(self)\n.{function}(|| {{");
     encode::push_response(variant.response(), Access::Borrowed, false, code);
@@ -132,10 +140,25 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
     code.push("}");
 }
 
+/// Returns the pattern that follows a variant's name. It binds the members of the problem that are
+/// sent, and then has the `bindings` of the status, the headers and the body.
+fn fields_pattern(variant: &ErrorVariant, bindings: &[String]) -> String {
+    if !variant.braces {
+        return String::new();
+    }
+    let members = variant.fields.iter().filter(|field| !field.write_only).map(|field| &field.ident);
+    let mut patterns: Vec<&str> = members.chain(bindings).map(String::as_str).collect();
+    if patterns.is_empty() || variant.fields.iter().any(|field| field.write_only) {
+        patterns.push("..");
+    }
+    format!(" {{ {} }}", patterns.join(", "))
+}
+
 /// Emits code that returns the variant if the problem has all its fields.
 fn push_read(service: &Service, variant: &ErrorVariant, code: &mut Code) {
     let ident = &variant.ident;
-    if !encode::bindings(&variant.reply).is_empty() {
+    let has_response_fields = !encode::bindings(&variant.reply).is_empty();
+    if has_response_fields {
         lines!(code, "let read = || {{\nSome(Self::{ident} {{");
         for field in &variant.fields {
             lines!(code, "{}: {}?,", field.ident, super::shapes::read_member(service, field));
@@ -148,14 +171,21 @@ fn push_read(service: &Service, variant: &ErrorVariant, code: &mut Code) {
         lines!(code, "return Ok(Self::{ident}{braces});");
         return;
     }
+
     let names: Vec<&str> = variant.fields.iter().map(|field| &*field.ident).collect();
-    let some: Vec<String> = names.iter().map(|name| format!("Some({name})")).collect();
+    let patterns: Vec<String> = names.iter().map(|name| format!("Some({name})")).collect();
     let reads: Vec<String> =
         variant.fields.iter().map(|field| super::shapes::read_member(service, field)).collect();
-    let (some, reads) = match some.len() {
-        1 => (some.concat(), reads.concat()),
-        _ => (format!("({})", some.join(", ")), format!("({})", reads.join(", "))),
-    };
+    let pattern = tuple(&patterns);
+    let value = tuple(&reads);
     let names = names.join(", ");
-    lines!(code, "if let {some} = {reads} {{\nreturn Ok(Self::{ident} {{ {names} }});\n}}");
+    lines!(code, "if let {pattern} = {value} {{\nreturn Ok(Self::{ident} {{ {names} }});\n}}");
+}
+
+/// Joins patterns or expressions into a tuple. A single one stays as it is.
+fn tuple(items: &[String]) -> String {
+    match items {
+        [one] => one.clone(),
+        items => format!("({})", items.join(", ")),
+    }
 }

@@ -18,20 +18,23 @@ pub(super) struct Table<'a> {
 }
 
 impl<'a> Table<'a> {
+    /// Returns the table of the query and the urlencoded form.
     pub(super) fn of_pairs(service: &'a Service, method: &'a Method) -> Self {
-        let mut end = 0;
-        let params = method.params.iter().filter_map(|param| {
+        let mut params = Vec::new();
+        let mut next_slot = 0;
+        for param in &method.params {
             let count = match param.place {
                 Place::Query | Place::Form => 1,
                 Place::QueryFields if !is_opaque(service, param) => fields(service, param).count(),
-                _ => return None,
+                _ => continue,
             };
-            end += count;
-            Some((param, end - count..end))
-        });
-        Self { service, method, is_multipart: false, params: params.collect() }
+            params.push((param, next_slot..next_slot + count));
+            next_slot += count;
+        }
+        Self { service, method, is_multipart: false, params }
     }
 
+    /// Returns the table of the multipart form.
     pub(super) fn of_parts(service: &'a Service, method: &'a Method) -> Self {
         let params = method.params_in(Place::Part).zip(0..).map(|(param, at)| (param, at..at + 1));
         Self { service, method, is_multipart: true, params: params.collect() }
@@ -67,6 +70,7 @@ impl<'a> Table<'a> {
         names.collect()
     }
 
+    /// Lists the parameters that are structs.
     fn structs(&self) -> impl Iterator<Item = &'a Param> {
         self.params
             .iter()
@@ -78,53 +82,28 @@ impl<'a> Table<'a> {
     pub(super) fn lookalikes(&self, body: &'a Param) -> Vec<&'a str> {
         let mut names = self.names();
         names.extend(self.structs().map(|param| &*param.wire));
-        let mut own = field_names(self.service, body);
-        own.retain(|own| own.contains(['[', '.']) || names.iter().any(|name| is_alike(name, own)));
-        own
+        let mut body_fields = field_names(self.service, body);
+        body_fields.retain(|field| {
+            field.contains(['[', '.']) || names.iter().any(|name| is_alike(name, field))
+        });
+        body_fields
     }
 
+    /// Emits the static of the table.
     fn push(&self, code: &mut Code) {
         let service = self.service;
         let mut members = Vec::new();
         for (param, _) in &self.params {
-            let ty = &param.ty.ty;
-            let is_required = param.default.is_none() && !matches!(ty, Type::Option(_));
             if param.place == Place::QueryFields {
-                members.extend(fields(service, param).map(|field| {
-                    // A custom deserializer may give an empty text a meaning.
-                    let shape = match field.ty.ty.without_option() {
-                        Type::List(item, _) if field.ty.is_declared => {
-                            format!("&Shape::List({})", shape(service, item, true))
-                        }
-                        ty => shape(service, ty, field.required || field.ty.is_declared),
-                    };
-                    member(&field.wire, &field.aliases, &shape)
-                }));
+                members.extend(fields(service, param).map(|field| field_member(service, field)));
             } else {
-                if param.separator.is_some() && !self.is_multipart {
-                    members.push(member(&param.wire, &[], "&Shape::List(&Shape::Text)"));
-                    continue;
-                }
-                // A JSON part is one value that is never empty.
-                let is_json = self.is_multipart
-                    && service.is_json_part(ty)
-                    && !service.is_text(ty.without_option());
-                let ty = if is_json { &Type::Char } else { ty };
-                members.push(member(&param.wire, &[], &shape(service, ty, is_required)));
+                members.push(member(&param.wire, &[], &self.param_shape(param)));
             }
         }
-        // A client may send its API key to any method.
-        let mut reserved: Vec<_> = service.query_keys().iter().map(String::as_str).collect();
-        if self.is_multipart {
-            reserved.extend(Self::of_pairs(service, self.method).names());
-        } else {
-            reserved.extend(self.method.params_in(Place::Part).map(|param| &*param.wire));
-        }
+
         let structs: Vec<_> = self.structs().map(|param| &param.wire).collect();
-        let is_closed = self.structs().any(|param| {
-            matches!(param.ty.ty, Type::Named(id)
-                if matches!(&service.type_def(id).kind, TypeKind::Struct(own) if own.closed))
-        });
+        let reserved = self.reserved_names();
+        let is_closed = self.structs().any(|param| refuses_unknown_fields(service, &param.ty.ty));
         lines!(
             code,
             "\npub(super) static {}: Fields = Fields::new({}, &{structs:?}, &{reserved:?}){};",
@@ -133,6 +112,51 @@ impl<'a> Table<'a> {
             if is_closed { ".closed()" } else { "" }
         );
     }
+
+    /// Returns the shape of a parameter that has one slot.
+    fn param_shape(&self, param: &Param) -> String {
+        if param.separator.is_some() && !self.is_multipart {
+            return "&Shape::List(&Shape::Text)".to_owned();
+        }
+        let service = self.service;
+        let ty = &param.ty.ty;
+        let is_required = param.default.is_none() && !matches!(ty, Type::Option(_));
+        let is_json =
+            self.is_multipart && service.is_json_part(ty) && !service.is_text(ty.without_option());
+        // A JSON part is one value that is never empty, so it gets the shape of a `char`.
+        let ty = if is_json { &Type::Char } else { ty };
+        shape(service, ty, is_required)
+    }
+
+    /// Lists the names with another meaning: those of API keys, and those of the method's other
+    /// table.
+    fn reserved_names(&self) -> Vec<&'a str> {
+        // A client may send its API key to any method.
+        let mut reserved: Vec<_> = self.service.query_keys().iter().map(String::as_str).collect();
+        if self.is_multipart {
+            reserved.extend(Self::of_pairs(self.service, self.method).names());
+        } else {
+            reserved.extend(self.method.params_in(Place::Part).map(|param| &*param.wire));
+        }
+        reserved
+    }
+}
+
+/// Returns the table's entry for a field of a struct parameter.
+fn field_member(service: &Service, field: &Field) -> String {
+    // A custom deserializer may give an empty text a meaning.
+    let shape = match field.ty.ty.without_option() {
+        Type::List(item, _) if field.ty.is_declared => {
+            format!("&Shape::List({})", shape(service, item, true))
+        }
+        ty => shape(service, ty, field.required || field.ty.is_declared),
+    };
+    member(&field.wire, &field.aliases, &shape)
+}
+
+fn refuses_unknown_fields(service: &Service, ty: &Type) -> bool {
+    let Type::Named(id) = ty else { return false };
+    matches!(&service.type_def(*id).kind, TypeKind::Struct(fields) if fields.closed)
 }
 
 /// Whether other code than serde's derive reads a parameter, so that its names are unknown.
@@ -148,6 +172,7 @@ pub(super) fn fields<'a>(
     flat_fields(&param.ty.ty, &service.types).into_iter().filter(|field| !field.read_only)
 }
 
+/// Lists the wire names and the aliases of the fields of a struct parameter.
 fn field_names<'a>(service: &'a Service, param: &Param) -> Vec<&'a str> {
     let fields = flat_fields(param.ty.ty.without_option(), &service.types).into_iter();
     fields.flat_map(|field| field.aliases.iter().chain([&field.wire])).map(String::as_str).collect()
@@ -155,12 +180,9 @@ fn field_names<'a>(service: &'a Service, param: &Param) -> Vec<&'a str> {
 
 /// Returns the shape of a value. The decoder of a required one gets a blank input too.
 fn shape(service: &Service, ty: &Type, is_required: bool) -> String {
-    match of_text(service, ty) {
-        shape if is_required && !matches!(ty.without_option(), Type::List(..)) => {
-            format!("&Shape::Required({shape})")
-        }
-        shape => shape,
-    }
+    let shape = of_text(service, ty);
+    let is_list = matches!(ty.without_option(), Type::List(..));
+    if is_required && !is_list { format!("&Shape::Required({shape})") } else { shape }
 }
 
 /// Writes the module with the tables of all methods, if any has one.

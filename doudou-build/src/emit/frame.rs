@@ -67,30 +67,43 @@ pub(crate) fn rename_runtime(text: &str, name: &str) -> String {
 
 /// Replaces the list of each `#[allow(…)]` with the lints that `allowed` returns for it.
 pub(crate) fn narrow_allowances(text: &str, allowed: impl Fn(&str) -> Vec<String>) -> String {
-    let lines = text.split_inclusive('\n').map(|line| {
+    let mut narrowed = String::new();
+    for line in text.split_inclusive('\n') {
         let wanted =
             line.trim_ascii().strip_prefix("#[allow(").and_then(|rest| rest.strip_suffix(")]"));
-        match wanted.map(|wanted| (wanted, allowed(wanted))) {
-            Some((_, lints)) if lints.is_empty() => String::new(),
-            Some((wanted, lints)) => line.replace(wanted, &lints.join(", ")),
-            None => line.to_owned(),
+        let Some(wanted) = wanted else {
+            narrowed.push_str(line);
+            continue;
+        };
+        let lints = allowed(wanted);
+        if !lints.is_empty() {
+            narrowed.push_str(&line.replace(wanted, &lints.join(", ")));
         }
-    });
-    lines.collect()
+    }
+    narrowed
 }
 
 /// Allows lints on each top-level item. An inner attribute would break `include!`.
 pub(crate) fn allow_on_items(text: &str, lints: &[String]) -> String {
+    if lints.is_empty() {
+        return text.to_owned();
+    }
     let rows: String = lints.chunks(2).map(|row| format!("    {},\n", row.join(", "))).collect();
     let attribute = format!("#[allow(\n{rows})]\n");
-    let is_item = |line: &str| {
-        let mut keywords = [
-            "async ", "const ", "enum ", "fn ", "impl", "mod ", "pub ", "static ", "struct ",
-            "use ",
-        ]
-        .iter();
-        !lints.is_empty() && keywords.any(|keyword| line.starts_with(keyword))
-    };
-    let lines = text.split_inclusive('\n');
-    lines.flat_map(|line| [if is_item(line) { &attribute } else { "" }, line]).collect()
+
+    let mut annotated = String::new();
+    for line in text.split_inclusive('\n') {
+        if starts_top_level_item(line) {
+            annotated.push_str(&attribute);
+        }
+        annotated.push_str(line);
+    }
+    annotated
+}
+
+/// Whether a line has an item's keyword without indentation.
+fn starts_top_level_item(line: &str) -> bool {
+    const KEYWORDS: [&str; 10] =
+        ["async ", "const ", "enum ", "fn ", "impl", "mod ", "pub ", "static ", "struct ", "use "];
+    KEYWORDS.iter().any(|keyword| line.starts_with(keyword))
 }

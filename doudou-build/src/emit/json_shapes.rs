@@ -7,35 +7,19 @@ use super::code::{Code, lines};
 use super::shapes::{self, checked, integer, member, name, of_lenient_text, simple, slice};
 use crate::model::{
     Data, Enum, ErrorVariant, Fields, Integer, Method, Place, Reply, Service, Tagging, Type,
-    TypeKind, TypeRef,
+    TypeKind, TypeRef, Variant,
 };
 
 /// Writes the module that [`shapes::of`] refers to, if the service needs it.
 pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
-    let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
-    let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
-    let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let outputs = outputs.chain(&service.error_format);
-    let replies = outputs.clone().filter_map(|output| service.reply_of(output));
-    let members = variants
-        .flat_map(ErrorVariant::all_fields)
-        .chain(replies.flat_map(Reply::fields))
-        .map(|field| &field.ty);
-    let roots = params.chain(outputs).chain(members).map(|root| &root.ty);
-    let mut pending: Vec<&Type> = roots.filter(|ty| shapes::of(service, ty).is_some()).collect();
-    let json = service.methods.iter().flat_map(|method| &method.params);
-    let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
-    let json = json.filter(|param| {
-        service.is_lenient || checked(service, &param.ty.ty).is_some() || param.converts_form()
-    });
-    let served = service.methods.iter().filter(|_| has_server);
-    let texts = served.clone().flat_map(|method| text_types(service, method));
-    pending.extend(texts.filter(|ty| of_lenient_text(service, ty).is_some()).map(|ty| &ty.ty));
-    let examined = served.filter_map(|method| super::decoder::examined_body(service, method));
-    pending.extend(json.chain(examined).map(|param| &param.ty.ty));
+    let mut pending = costly_types(service);
+    if has_server {
+        pending.extend(request_types(service));
+    }
     if pending.is_empty() {
         return;
     }
+
     code.push(
         "
         /// Descriptions of the types that are checked before they are decoded.
@@ -52,6 +36,49 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
         }
     }
     code.push("}");
+}
+
+/// Lists the types in requests and responses whose decoding needs the work limit.
+fn costly_types(service: &Service) -> Vec<&Type> {
+    let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
+    let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
+    let outputs = outputs.chain(&service.error_format);
+
+    let variants = service.errors.iter().flat_map(|error| &error.variants);
+    let replies = outputs.clone().filter_map(|output| service.reply_of(output));
+    let members = variants
+        .flat_map(ErrorVariant::all_fields)
+        .chain(replies.flat_map(Reply::fields))
+        .map(|field| &field.ty);
+
+    let roots = params.chain(outputs).chain(members).map(|root| &root.ty);
+    roots.filter(|ty| shapes::of(service, ty).is_some()).collect()
+}
+
+/// Lists the types whose shapes a server needs to convert, check or examine its requests.
+fn request_types(service: &Service) -> Vec<&Type> {
+    let mut types = Vec::new();
+    for text in service.methods.iter().flat_map(|method| text_types(service, method)) {
+        if of_lenient_text(service, text).is_some() {
+            types.push(&text.ty);
+        }
+    }
+
+    for param in service.methods.iter().flat_map(|method| &method.params) {
+        if !matches!(param.place, Place::Body | Place::Part) {
+            continue;
+        }
+        if service.is_lenient || checked(service, &param.ty.ty).is_some() || param.converts_form() {
+            types.push(&param.ty.ty);
+        }
+    }
+
+    for method in &service.methods {
+        if let Some(body) = super::decoder::examined_body(service, method) {
+            types.push(&body.ty.ty);
+        }
+    }
+    types
 }
 
 /// Lists the types of a method's query parameters and form fields.
@@ -79,6 +106,7 @@ fn restrict(shape: String, restriction: &str, applies: bool) -> String {
     if applies { format!("&Shape::{restriction}({shape})") } else { shape }
 }
 
+/// Wraps a shape in `Shape::Closed` if its type refuses unknown fields.
 fn close(shape: String, is_closed: bool) -> String {
     if is_closed { format!("Shape::Closed(&{shape})") } else { shape }
 }
@@ -90,6 +118,7 @@ struct ShapeWriter<'s> {
 }
 
 impl<'s> ShapeWriter<'s> {
+    /// Returns a reference to the static of a type, and queues the type for its definition.
     fn refer(&mut self, ty: &'s Type) -> String {
         self.pending.push(ty);
         format!("&{}", name(self.service, ty))
@@ -106,6 +135,7 @@ impl<'s> ShapeWriter<'s> {
         }
     }
 
+    /// Returns the value of a type's static.
     fn define(&mut self, ty: &'s Type) -> String {
         match ty {
             Type::Named(id) if self.service.type_def(*id).is_opaque => "Shape::Any".to_owned(),
@@ -165,33 +195,21 @@ impl<'s> ShapeWriter<'s> {
                 format!("Shape::Numbers(&[{}])", numbers.join(", "))
             };
         }
-        let untagged = item.tagging == Tagging::Untagged;
+
+        let is_tagged = item.tagging != Tagging::Untagged;
         let mut variants = Vec::new();
         for variant in &item.variants {
-            let shape = match &variant.data {
-                Data::None => "&Shape::Unit".to_owned(),
-                Data::Value(value) => self.part(value),
-                Data::Fields(fields) if untagged => {
-                    format!("&Shape::ObjectOnly(&{})", self.fields(fields))
-                }
-                Data::Fields(fields) => format!("&{}", self.fields(fields)),
-            };
-            let has_content = match &variant.data {
-                Data::None => false,
-                Data::Value(value) => !matches!(value.ty, Type::Option(_)),
-                Data::Fields(_) => true,
-            };
-            let is_adjacent = matches!(item.tagging, Tagging::Adjacent { .. });
-            let shape = restrict(shape, "Required", is_adjacent && has_content);
-            variants.push(if untagged {
-                shape
+            let shape = self.variant_data(&item.tagging, variant);
+            if is_tagged {
+                variants.push(member(&variant.wire, &variant.aliases, &shape));
             } else {
-                member(&variant.wire, &variant.aliases, &shape)
-            });
+                variants.push(shape);
+            }
         }
-        if !untagged && has_other {
+        if is_tagged && has_other {
             variants.push("(&[], &Shape::Unit)".to_owned());
         }
+
         let variants = slice(&variants);
         match &item.tagging {
             Tagging::External => format!("Shape::External({variants})"),
@@ -201,5 +219,24 @@ impl<'s> ShapeWriter<'s> {
             }
             Tagging::Untagged => format!("Shape::Untagged({variants})"),
         }
+    }
+
+    /// Returns a reference to the shape of a variant's data.
+    fn variant_data(&mut self, tagging: &Tagging, variant: &'s Variant) -> String {
+        let shape = match &variant.data {
+            Data::None => "&Shape::Unit".to_owned(),
+            Data::Value(value) => self.part(value),
+            Data::Fields(fields) if *tagging == Tagging::Untagged => {
+                format!("&Shape::ObjectOnly(&{})", self.fields(fields))
+            }
+            Data::Fields(fields) => format!("&{}", self.fields(fields)),
+        };
+        let has_content = match &variant.data {
+            Data::None => false,
+            Data::Value(value) => !matches!(value.ty, Type::Option(_)),
+            Data::Fields(_) => true,
+        };
+        let is_adjacent = matches!(tagging, Tagging::Adjacent { .. });
+        restrict(shape, "Required", is_adjacent && has_content)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::code::{Code, lines};
 use super::{Products, context_type, push_deprecation, replies};
-use crate::model::{BodyFormat, Method, Service, TypeRef, Wrapper};
+use crate::model::{BodyFormat, Method, Response, Service, TypeRef, Wrapper};
 
 /// The name of the mock's type.
 pub(crate) fn type_name(service: &Service) -> String {
@@ -28,36 +28,63 @@ pub(super) fn emit(
     }
 }
 
-/// Returns the name, type and initializer of each of the mock's fields for a method.
-fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> {
-    let ident = &method.ident;
+/// A field of the mock, which holds the fake value of one response body or header.
+struct MockField {
+    name: String,
+    /// The Rust type of the value.
+    ty: String,
+    /// The expression that makes the value from the variable `mock`.
+    initializer: String,
+}
+
+/// Returns the mock's fields for a method. Of a result enum, only the first variant is mocked.
+fn mock_fields(service: &Service, method: &Method) -> Vec<MockField> {
     let name = &method.name;
     let Some(output) = &method.output else { return Vec::new() };
-    let body = |ty: &TypeRef, format, made| match (format, ty.wrappers.first()) {
-        (BodyFormat::Download | BodyFormat::Bytes, _) => None,
-        (_, Some(Wrapper::Events(event))) => Some((ident.clone(), event.clone(), made)),
-        _ => Some((ident.clone(), ty.rust.clone(), made)),
-    };
     let Some(&response) = method.responses(service).first() else {
-        return body(output, BodyFormat::of(&output.ty), format!("mock.answer({name:?})?"))
-            .into_iter()
-            .collect();
+        let initializer = format!("mock.answer({name:?})?");
+        let body = body_field(method, output, BodyFormat::of(&output.ty), initializer);
+        return body.into_iter().collect();
     };
+
     let reply = response.reply;
-    let (of_body, of_header, place) = if response.is_basic() {
+    let (body_function, header_function, arguments) = if response.is_basic() {
         ("answer", "header", format!("{name:?}"))
     } else {
         let media_type = reply.media_types().into_iter().next().unwrap_or_else(|| "*/*".to_owned());
         ("body_of", "header_of", format!("{name:?}, \"{}\", {media_type:?}", response.statuses))
     };
-    let headers = reply.headers.iter().enumerate().map(|(index, header)| {
-        let made = format!("mock.{of_header}({place}, {:?})?", header.wire);
-        (header_field(service, method, index), header.ty.rust.clone(), made)
-    });
-    let made = format!("mock.{of_body}({place})?");
-    headers
-        .chain(reply.body.as_ref().and_then(|field| body(&field.ty, reply.format, made)))
-        .collect()
+
+    let mut fields = Vec::new();
+    for (index, header) in reply.headers.iter().enumerate() {
+        fields.push(MockField {
+            name: header_field(service, method, index),
+            ty: header.ty.rust.clone(),
+            initializer: format!("mock.{header_function}({arguments}, {:?})?", header.wire),
+        });
+    }
+    if let Some(body) = &reply.body {
+        let initializer = format!("mock.{body_function}({arguments})?");
+        fields.extend(body_field(method, &body.ty, reply.format, initializer));
+    }
+    fields
+}
+
+/// Returns the mock's field for a response body. A file or bytes need none; see [`body_value`].
+fn body_field(
+    method: &Method,
+    body: &TypeRef,
+    format: BodyFormat,
+    initializer: String,
+) -> Option<MockField> {
+    if matches!(format, BodyFormat::Download | BodyFormat::Bytes) {
+        return None;
+    }
+    let ty = match body.wrappers.first() {
+        Some(Wrapper::Events(event)) => event.clone(),
+        _ => body.rust.clone(),
+    };
+    Some(MockField { name: method.ident.clone(), ty, initializer })
 }
 
 /// Returns the name of the mock's field for one response header of a method.
@@ -84,9 +111,9 @@ fn push_type(service: &Service, products: &Products, code: &mut Code) {
     products.push_attributes(code, &mock);
     lines!(code, "#[derive(Debug, Clone)]\npub struct {mock} {{");
     for method in &service.methods {
-        for (field, rust, _) in answers(service, method) {
+        for MockField { name: field, ty, .. } in mock_fields(service, method) {
             push_deprecation(service, method, code);
-            lines!(code, "{field}: ::doudou_rt::mock::Answer<{rust}>,");
+            lines!(code, "{field}: ::doudou_rt::mock::Answer<{ty}>,");
         }
     }
     code.push("}");
@@ -94,9 +121,9 @@ fn push_type(service: &Service, products: &Products, code: &mut Code) {
 
 fn push_constructors(service: &Service, document: &str, code: &mut Code) {
     let mock = type_name(service);
-    let answers: Vec<_> =
-        service.methods.iter().flat_map(|method| answers(service, method)).collect();
-    let seed = if answers.is_empty() { "_" } else { "seed" };
+    let fields: Vec<_> =
+        service.methods.iter().flat_map(|method| mock_fields(service, method)).collect();
+    let seed = if fields.is_empty() { "_" } else { "seed" };
     lines!(
         code,
         "
@@ -115,15 +142,15 @@ fn push_constructors(service: &Service, document: &str, code: &mut Code) {
             /// Fails if a result type rejects data that matches its schema.
             pub fn with_seed({seed}: u64) -> ::core::result::Result<Self, ::doudou_rt::mock::MockError> {{"
     );
-    if !answers.is_empty() {
+    if !fields.is_empty() {
         lines!(
             code,
             "let mock = ::doudou_rt::mock::Mock::new(::core::include_str!({document:?}), seed)?;"
         );
     }
     code.push("Ok(Self {");
-    for (field, _, made) in answers {
-        lines!(code, "{field}: {made},");
+    for MockField { name, initializer, .. } in fields {
+        lines!(code, "{name}: {initializer},");
     }
     code.push("})\n}\n}");
 }
@@ -154,33 +181,50 @@ fn push_implementation(service: &Service, code: &mut Code) {
 
 /// Returns the expression for the result of a mocked method.
 fn answer(service: &Service, method: &Method) -> String {
-    let ident = &method.ident;
     let Some(output) = &method.output else { return "()".to_owned() };
-    let value = |format| match format {
+    let responses = method.responses(service);
+    let Some(&response) = responses.first() else {
+        return body_value(method, BodyFormat::of(&output.ty));
+    };
+
+    let reply = response.reply;
+    let mut fields = Vec::new();
+    if let Some(field) = &reply.status_field {
+        let status = unclaimed_status(response, &responses).unwrap_or(method.status);
+        fields.push(format!("{field}: {status}"));
+    }
+    for (index, header) in reply.headers.iter().enumerate() {
+        let field = header_field(service, method, index);
+        fields.push(format!("{}: self.{field}.get()", header.ident));
+    }
+    if let Some(body) = &reply.body {
+        let value = match (reply.format, reply.declared_types.first()) {
+            (BodyFormat::Download, Some(declared)) => {
+                format!("::doudou_rt::mock::download_as({declared:?})")
+            }
+            (format, _) => body_value(method, format),
+        };
+        fields.push(format!("{}: {value}", body.ident));
+    }
+    format!("{} {{ {} }}", replies::path(output, response), fields.join(", "))
+}
+
+/// Returns the expression for the response body of a mocked method.
+fn body_value(method: &Method, format: BodyFormat) -> String {
+    let ident = &method.ident;
+    match format {
         BodyFormat::Download => "::doudou_rt::mock::download()".to_owned(),
         BodyFormat::Bytes => "b\"made up\".to_vec().into()".to_owned(),
         BodyFormat::Events => {
             format!("::core::iter::FromIterator::from_iter([self.{ident}.get()])")
         }
         _ => format!("self.{ident}.get()"),
-    };
-    let responses = method.responses(service);
-    let Some(&response) = responses.first() else { return value(BodyFormat::of(&output.ty)) };
-    let reply = response.reply;
-    let is_free = |status: &u16| {
-        responses.iter().all(|response| response.statuses.range() != (*status..=*status))
-    };
-    let free = response.statuses.range().find(is_free).unwrap_or(method.status);
-    let status = reply.status_field.iter().map(|field| format!("{field}: {free}"));
-    let headers = reply.headers.iter().enumerate().map(|(index, header)| {
-        format!("{}: self.{}.get()", header.ident, header_field(service, method, index))
-    });
-    let body = reply.body.iter().map(|body| match (reply.format, reply.declared_types.first()) {
-        (BodyFormat::Download, Some(declared)) => {
-            format!("{}: ::doudou_rt::mock::download_as({declared:?})", body.ident)
-        }
-        (format, _) => format!("{}: {}", body.ident, value(format)),
-    });
-    let fields = status.chain(headers).chain(body).collect::<Vec<_>>().join(", ");
-    format!("{} {{ {fields} }}", replies::path(output, response))
+    }
+}
+
+/// Returns the first status of `response` that none of the `responses` declares exactly.
+fn unclaimed_status(response: Response<'_>, responses: &[Response<'_>]) -> Option<u16> {
+    let is_claimed =
+        |status: u16| responses.iter().any(|other| other.statuses.range() == (status..=status));
+    response.statuses.range().find(|&status| !is_claimed(status))
 }

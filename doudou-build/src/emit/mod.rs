@@ -81,10 +81,17 @@ impl Products {
 
 /// The names of the types that are generated for a service.
 pub(crate) fn generated_types(service: &Service, products: &Products) -> Vec<String> {
-    let server = products.server.then(|| server::type_name(service));
-    let client = products.client.then(|| client::type_name(service));
-    let mock = products.mock.then(|| mock::type_name(service));
-    [server, client, mock].into_iter().flatten().collect()
+    let mut names = Vec::new();
+    if products.server {
+        names.push(server::type_name(service));
+    }
+    if products.client {
+        names.push(client::type_name(service));
+    }
+    if products.mock {
+        names.push(mock::type_name(service));
+    }
+    names
 }
 
 /// The OpenAPI document of a service, as JSON.
@@ -99,9 +106,10 @@ pub(crate) fn document_yaml(service: &Service, version: OpenApiVersion) -> Strin
 
 /// Returns the mock's own document, if there is a mock.
 pub(crate) fn mock_document(service: &Service, products: &Products) -> Option<String> {
-    products
-        .mock
-        .then(|| openapi::emit(service, OpenApiVersion::default(), openapi::Audience::Mock))
+    if !products.mock {
+        return None;
+    }
+    Some(openapi::emit(service, OpenApiVersion::default(), openapi::Audience::Mock))
 }
 
 /// The file names that generated code mentions or includes.

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::code::{Code, lines};
 use super::fields::{Table, is_opaque};
 use super::shapes::{self, of_form, read_body};
-use crate::model::{Method, Param, Piece, Place, Service, Type, Wrapper, flat_fields};
+use crate::model::{Field, Method, Param, Piece, Place, Service, Type, Wrapper, flat_fields};
 
 const CODEC: &str = "::doudou_rt::codec";
 
@@ -33,7 +33,7 @@ pub(super) fn union_wrapper(service: &Service, param: &Param) -> (&'static str, 
 /// Applies a parameter's separator and default to the expression for its received strings.
 pub(super) fn strings(param: &Param, received: &str) -> String {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    // Such a list is `None` if it is absent, and empty after a blank input.
+    // A list from a slot is `None` if it is absent, and empty after a blank input.
     let is_slot = matches!(param.place, Place::Query | Place::Form)
         && matches!(param.ty.ty.without_option(), Type::List(..));
     match (&param.default, param.separator) {
@@ -51,13 +51,14 @@ pub(super) fn strings(param: &Param, received: &str) -> String {
     }
 }
 
-/// Emits the statements that decode a whole body from the variable `bytes`. `rpc` is the variable
-/// of the gRPC call, if they may be its message.
+/// Emits the statements that decode a whole body. `parts` and `bytes` are the variables of the
+/// request's head and body. `rpc` is that of the gRPC call, if the body may be its message.
 pub(super) fn push_body_decoder(
     service: &Service,
     method: &Method,
     param: &Param,
-    [parts, bytes]: [&str; 2],
+    parts: &str,
+    bytes: &str,
     rpc: Option<&str>,
     code: &mut Code,
 ) {
@@ -72,57 +73,81 @@ pub(super) fn push_body_decoder(
         let json = format!("{CODEC}::form_as_json(&{bytes}, {})?", of_form(service, param));
         lines!(code, "let {bytes} = if {condition} {{\n{json}\n}} else {{\n{bytes}.clone()\n}};");
     }
-    let ty = &param.ty.ty;
-    let table = Table::of_pairs(service, method);
-    let is_struct = service.fields_of(ty.without_option()).is_some() && !is_opaque(service, param);
-    let value = match param.place {
-        Place::Body
-            if is_struct && !table.params.is_empty() && shapes::of(service, ty).is_none() =>
-        {
-            let shape = shapes::checked(service, ty)
-                .map_or("None".to_owned(), |shape| format!("Some({shape})"));
-            let bytes = shapes::normalised(service, ty, bytes);
-            format!(
-                "{}.beside_json({parts}, &{bytes}, {shape}, &{:?})?",
-                table.path(),
-                table.lookalikes(param)
-            )
-        }
-        Place::Body => read_body(service, &param.ty.ty, bytes),
+
+    let mut value = match param.place {
+        Place::Body => decode_json(service, method, param, parts, bytes),
         Place::Text => format!("{CODEC}::from_text({bytes})?"),
         _ if *param.ty.ty.without_option() == Type::Bytes => bytes.to_owned(),
         _ => format!("{bytes}.into()"),
     };
-    let value = match param.place {
-        _ if !param.is_optional_body() => value,
-        Place::Body => {
+    if param.is_optional_body() {
+        value = if param.place == Place::Body {
             format!("{CODEC}::optional_json(&{bytes}, || {})?", value.trim_end_matches('?'))
-        }
-        _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
-    };
-    let value = match rpc {
-        Some(rpc) => {
-            format!("match {rpc}.body(&{bytes})? {{\nSome(body) => body,\nNone => {value},\n}}")
-        }
-        None => value,
-    };
+        } else {
+            format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}")
+        };
+    }
+    if let Some(rpc) = rpc {
+        value =
+            format!("match {rpc}.body(&{bytes})? {{\nSome(body) => body,\nNone => {value},\n}}");
+    }
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
 }
 
-/// Returns the fields of a form that the server reads as `null` or `[]` if they are absent.
+/// Returns the expression that decodes a JSON body. For a struct beside query parameters, it also
+/// refuses a member that belongs in the query, unless the type needs the work limit.
+fn decode_json(
+    service: &Service,
+    method: &Method,
+    param: &Param,
+    parts: &str,
+    bytes: &str,
+) -> String {
+    let ty = &param.ty.ty;
+    let table = Table::of_pairs(service, method);
+    let is_struct = service.fields_of(ty.without_option()).is_some() && !is_opaque(service, param);
+    if !is_struct || table.params.is_empty() || shapes::of(service, ty).is_some() {
+        return read_body(service, ty, bytes);
+    }
+
+    let shape = match shapes::checked(service, ty) {
+        Some(shape) => format!("Some({shape})"),
+        None => "None".to_owned(),
+    };
+    let bytes = shapes::normalised(service, ty, bytes);
+    let lookalikes = table.lookalikes(param);
+    format!("{}.beside_json({parts}, &{bytes}, {shape}, &{lookalikes:?})?", table.path())
+}
+
+/// Returns the fields of a form that the server reads as `null` or `[]` if they are absent, each
+/// with that JSON text.
 fn implied<'s>(service: &'s Service, ty: &Type) -> Vec<(&'s str, &'static str)> {
-    let options = flat_fields(ty, &service.types).into_iter().filter(|field| {
-        matches!(&field.ty.wrappers[..], [Wrapper::Option, inner @ ..] if inner.first() != Some(&Wrapper::Option))
-            && !field.required
-            && (!field.has_default || field.defaults_to_null)
-    });
-    let lists = service.fields_of(ty).into_iter().flatten().filter(|field| {
-        let is_empty = field.default.as_ref().and_then(Value::as_array).is_some_and(Vec::is_empty);
-        matches!(field.ty.ty, Type::List(_, None)) && (field.required || is_empty)
-    });
-    let all = options.map(|field| (field, "null")).chain(lists.map(|field| (field, "[]")));
-    let all = all.filter(|(field, _)| field.always_written && !field.ty.is_declared);
-    all.map(|(field, json)| (&*field.wire, json)).collect()
+    let is_written_as_is = |field: &Field| field.always_written && !field.ty.is_declared;
+    let mut implied = Vec::new();
+    for field in flat_fields(ty, &service.types) {
+        if is_null_if_absent(field) && is_written_as_is(field) {
+            implied.push((&*field.wire, "null"));
+        }
+    }
+    for field in service.fields_of(ty).unwrap_or_default() {
+        if is_empty_list_if_absent(field) && is_written_as_is(field) {
+            implied.push((&*field.wire, "[]"));
+        }
+    }
+    implied
+}
+
+fn is_null_if_absent(field: &Field) -> bool {
+    let is_single_option = match &field.ty.wrappers[..] {
+        [Wrapper::Option, inner @ ..] => inner.first() != Some(&Wrapper::Option),
+        _ => false,
+    };
+    is_single_option && !field.required && (!field.has_default || field.defaults_to_null)
+}
+
+fn is_empty_list_if_absent(field: &Field) -> bool {
+    let defaults_to_empty = matches!(&field.default, Some(Value::Array(items)) if items.is_empty());
+    matches!(field.ty.ty, Type::List(_, None)) && (field.required || defaults_to_empty)
 }
 
 /// Emits the client's calls that set a whole body.
@@ -133,6 +158,7 @@ pub(super) fn push_body(service: &Service, param: &Param, code: &mut Code) {
             lines!(code, ".implying(&{fields:?})");
         }
     }
+
     let set = |value: &str| match param.place {
         Place::Body => format!(".json(&{value})"),
         Place::Text => format!(".text_body({value})"),
@@ -152,6 +178,7 @@ pub(super) fn push_body(service: &Service, param: &Param, code: &mut Code) {
     } else {
         code.push(&set(&param.ident));
     }
+
     if let Some(media_type) = param.sent_media_type() {
         lines!(code, ".media_type({media_type:?})");
     }
@@ -165,6 +192,7 @@ pub(super) fn push_path(method: &Method, code: &mut Code) {
             .find(|param| param.wire == wire)
             .map_or("", |param| &*param.ident)
     };
+    // Texts and parameters alternate, starting with a text.
     for pair in method.path.pieces().chunks(2) {
         match pair {
             [Piece::Text(text), Piece::Param(wire)] if !text.contains('/') => {

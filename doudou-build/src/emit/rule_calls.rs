@@ -5,7 +5,8 @@ use crate::model::{LengthUnit, Rule, RuleKind, Type};
 
 const RULES: &str = "::doudou_rt::garde::rules";
 
-/// Emits the statement that `push` makes of the call of a rule, with the static that it may need.
+/// Emits the check of a rule, with the static that it may need. `push` receives the call of the
+/// rule, and emits the statement that uses its result.
 pub(super) fn push_call(
     rule: &Rule,
     value: &str,
@@ -43,11 +44,9 @@ fn call(rule: &Rule, value: &str, ty: &Type) -> String {
             format!("{RULES}::length::{counting}::apply({value}, ({}, {max}))", min.unwrap_or(0))
         }
         ("range", RuleKind::Range { min, max }) => {
-            let [min, max] = [min, max].map(|bound| bound.as_ref().map(|bound| number(bound, ty)));
-            let bound = |bound: Option<String>| {
-                bound.map_or("None".to_owned(), |bound| format!("Some({bound})"))
-            };
-            format!("{RULES}::range::apply({value}, ({}, {}))", bound(min), bound(max))
+            let min = optional_bound(min.as_ref(), ty);
+            let max = optional_bound(max.as_ref(), ty);
+            format!("{RULES}::range::apply({value}, ({min}, {max}))")
         }
         ("pattern", _) => format!("{RULES}::pattern::apply({value}, (&{arguments},))"),
         (_, RuleKind::Contains(text) | RuleKind::Prefix(text) | RuleKind::Suffix(text)) => {
@@ -68,6 +67,14 @@ fn counting(rule: &Rule) -> &'static str {
         RuleKind::Length { unit: LengthUnit::Other("UTF-16 units"), .. } => "utf16",
         _ if rule.arguments.starts_with("bytes") => "bytes",
         _ => "simple",
+    }
+}
+
+/// Returns an `Option` expression for a bound of a range.
+fn optional_bound(bound: Option<&serde_json::Number>, ty: &Type) -> String {
+    match bound {
+        Some(bound) => format!("Some({})", number(bound, ty)),
+        None => "None".to_owned(),
     }
 }
 

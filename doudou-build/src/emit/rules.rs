@@ -57,6 +57,7 @@ pub(super) fn with_garde(service: &Service, code: &mut Code, push: impl FnOnce(&
     code.push("}");
 }
 
+/// Emits the statements that collect the violations of `params`, and fail if there are any.
 fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let findings = fresh("findings", &method.params);
     lines!(code, "let mut {findings} = ::doudou_rt::codec::Findings::new();");
@@ -70,6 +71,8 @@ fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &m
         if !may_validate(&param.ty.ty) {
             continue;
         }
+
+        // The parameter's type may have rules of its own.
         let names = wire_names::expression(service, &param.ty.ty);
         survey::push_param(service, &findings, param, code);
         let value = if param.is_checkable && names.is_some() {
@@ -85,9 +88,12 @@ fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &m
             _ => lines!(code, "{findings}.parameter({place}, {wire:?}, {value}, {names});"),
         }
     }
-    match method.error.filter(|error| service.takes_violations[*error]) {
-        Some(error) => lines!(code, "{findings}.finish_as::<{}>()?;", service.errors[error].rust),
-        None => lines!(code, "{findings}.finish()?;"),
+
+    match method.error {
+        Some(error) if service.takes_violations[error] => {
+            lines!(code, "{findings}.finish_as::<{}>()?;", service.errors[error].rust);
+        }
+        _ => lines!(code, "{findings}.finish()?;"),
     }
 }
 
@@ -114,6 +120,7 @@ impl Checks<'_> {
         }
     }
 
+    /// Emits the checks of garde's `inner(…)`, for the value of an `Option` or each item of a list.
     fn push_inner(
         &self,
         rules: &[Rule],
@@ -137,6 +144,7 @@ impl Checks<'_> {
         code.push("}");
     }
 
+    /// Emits the statement that adds the expression `result` of a rule to the findings.
     fn push_result(&self, rule: &Rule, result: &str, indexes: &[String], code: &mut Code) {
         let wire = &self.param.wire;
         let place = place(self.param.place);

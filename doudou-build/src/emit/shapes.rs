@@ -4,43 +4,38 @@
 use super::code::{Code, lines};
 use crate::model::buffering::needs_check;
 use crate::model::{
-    Data, Enum, Field, Integer, Method, Param, Service, Type, TypeKind, TypeRef, Variant,
+    Data, Enum, ExternType, Field, Integer, Method, Param, Service, Type, TypeKind, TypeRef,
 };
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
 pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
     let mut costly = false;
     ty.each_named(&mut |id| costly |= service.costly_types[id.0]);
-    costly.then(|| format!("&json_shapes::{}", name(service, ty)))
+    if costly { Some(reference(service, ty)) } else { None }
 }
 
 /// Returns an expression for the shape of a type, if requests are checked against it.
 pub(super) fn checked(service: &Service, ty: &Type) -> Option<String> {
-    needs_check(ty, &service.checked_types).then(|| format!("&json_shapes::{}", name(service, ty)))
+    if needs_check(ty, &service.checked_types) { Some(reference(service, ty)) } else { None }
 }
 
 /// Returns an expression for the shape of a body that is converted from a form.
 pub(super) fn of_form(service: &Service, param: &Param) -> String {
-    format!("&json_shapes::{}", name(service, &param.ty.ty))
+    reference(service, &param.ty.ty)
+}
+
+/// Returns a reference to the static of a type.
+fn reference(service: &Service, ty: &Type) -> String {
+    format!("&json_shapes::{}", name(service, ty))
 }
 
 /// Returns an expression for the shape that the text of a parameter is converted to.
 pub(super) fn of_text(service: &Service, ty: &Type) -> String {
-    let takes_blank = |variant: &Variant| match &variant.data {
-        Data::Value(value) => of_text(service, &value.ty) == "&Shape::Text",
-        _ => {
-            variant.other || variant.wire.is_empty() || variant.aliases.iter().any(String::is_empty)
-        }
-    };
     let shape = match ty.without_option() {
         Type::Named(id) => match &service.type_def(*id).kind {
             TypeKind::Newtype(inner, _) => return of_text(service, &inner.ty),
             TypeKind::Enum(Enum { repr: Some(bounds), .. }) => integer(*bounds),
-            TypeKind::Enum(item)
-                if !item.takes_blank.get_or_init(|| item.variants.iter().any(takes_blank)) =>
-            {
-                "Shape::Formatted".to_owned()
-            }
+            TypeKind::Enum(item) if !takes_blank(service, item) => "Shape::Formatted".to_owned(),
             _ => "Shape::Text".to_owned(),
         },
         Type::List(item, _) => format!("Shape::List({})", of_text(service, item)),
@@ -58,6 +53,20 @@ pub(super) fn of_text(service: &Service, ty: &Type) -> String {
     format!("&{shape}")
 }
 
+/// Whether an empty text can be a value of an enum.
+fn takes_blank(service: &Service, item: &Enum) -> bool {
+    *item.takes_blank.get_or_init(|| {
+        item.variants.iter().any(|variant| match &variant.data {
+            Data::Value(value) => of_text(service, &value.ty) == "&Shape::Text",
+            _ => {
+                variant.other
+                    || variant.wire.is_empty()
+                    || variant.aliases.iter().any(String::is_empty)
+            }
+        })
+    })
+}
+
 /// Returns an expression for the JSON in `bytes` in its strict spelling.
 pub(super) fn normalised(service: &Service, ty: &Type, bytes: &str) -> String {
     if service.is_lenient {
@@ -71,7 +80,7 @@ pub(super) fn normalised(service: &Service, ty: &Type, bytes: &str) -> String {
 /// parameter or form field. A custom deserializer gets them as they were sent.
 pub(super) fn of_lenient_text(service: &Service, ty: &TypeRef) -> Option<String> {
     let is_converted = service.is_lenient && !ty.is_declared && *ty.ty.item() != Type::String;
-    is_converted.then(|| format!("&json_shapes::{}", name(service, &ty.ty)))
+    if is_converted { Some(reference(service, &ty.ty)) } else { None }
 }
 
 /// Returns the call that decodes the request body `bytes`.
@@ -136,7 +145,10 @@ pub(super) fn name(service: &Service, ty: &Type) -> String {
             format!("{prefix}{}{bits}", if *signed { "I" } else { "U" })
         }
         _ if ty.is_built_in("Duration") => "DURATION".to_owned(),
-        Type::Extern(own) if simple(service, ty).contains('(') => own.name.to_ascii_uppercase(),
+        // A variant with an argument, such as `Decimal(true)`, is not a valid name.
+        Type::Extern(external) if simple(service, ty).contains('(') => {
+            external.name.to_ascii_uppercase()
+        }
         _ => simple(service, ty).to_ascii_uppercase(),
     }
 }
@@ -152,27 +164,29 @@ pub(super) fn simple(service: &Service, ty: &Type) -> &'static str {
         // A number must not be read as base64.
         _ if service.is_lenient && ty.is_built_in("Base64") => "Scalar",
         _ if service.is_lenient && ty.is_built_in("Number") => "Double",
-        Type::Extern(ty)
-            if ty.built_in
-                && let Some(shape) = match &*ty.name {
-                    "Base64" => Some("Text"),
-                    "BigDecimal" => Some("Decimal(true)"),
-                    "Decimal" => Some("Decimal(false)"),
-                    "NaiveDateTime" => Some(r#"Time("0000-00-00T00:00:00")"#),
-                    "PlainDateTime" | "PrimitiveDateTime" => {
-                        Some(r#"Time("0000-00-00 00:00:00.0")"#)
-                    }
-                    "Time" => Some(r#"Time("00:00:00.0")"#),
-                    "DateTime" if service.is_lenient => Some(r#"Time("0000-00-00T00:00:00Z")"#),
-                    "NaiveDate" | "Date" if service.is_lenient => Some(r#"Time("0000-00-00")"#),
-                    "NaiveTime" if service.is_lenient => Some(r#"Time("00:00:00")"#),
-                    _ => (ty.kind == Some("string")).then_some("Formatted"),
-                } =>
-        {
-            shape
-        }
+        Type::Extern(external) if let Some(shape) = built_in_shape(service, external) => shape,
         _ if service.is_text(ty) => "Scalar",
         _ => "Any",
+    }
+}
+
+/// Returns the variant of `Shape` for a built-in string, decimal or time; `None` for other types.
+fn built_in_shape(service: &Service, ty: &ExternType) -> Option<&'static str> {
+    if !ty.built_in {
+        return None;
+    }
+    match &*ty.name {
+        "Base64" => Some("Text"),
+        "BigDecimal" => Some("Decimal(true)"),
+        "Decimal" => Some("Decimal(false)"),
+        "NaiveDateTime" => Some(r#"Time("0000-00-00T00:00:00")"#),
+        "PlainDateTime" | "PrimitiveDateTime" => Some(r#"Time("0000-00-00 00:00:00.0")"#),
+        "Time" => Some(r#"Time("00:00:00.0")"#),
+        "DateTime" if service.is_lenient => Some(r#"Time("0000-00-00T00:00:00Z")"#),
+        "NaiveDate" | "Date" if service.is_lenient => Some(r#"Time("0000-00-00")"#),
+        "NaiveTime" if service.is_lenient => Some(r#"Time("00:00:00")"#),
+        _ if ty.kind == Some("string") => Some("Formatted"),
+        _ => None,
     }
 }
 
@@ -186,11 +200,13 @@ pub(super) fn integer(Integer { bits, signed, nonzero }: Integer) -> String {
     format!("Shape::Integer({min}, {max})")
 }
 
+/// Returns the expression for a named member of a shape: its name and aliases, and its own shape.
 pub(super) fn member(name: &str, aliases: &[String], shape: &str) -> String {
     let names: Vec<&str> = [name].into_iter().chain(aliases.iter().map(String::as_str)).collect();
     format!("(&{names:?}, {shape})")
 }
 
+/// Returns a slice expression with one item on each line.
 pub(super) fn slice(items: &[String]) -> String {
     if items.is_empty() { "&[]".to_owned() } else { format!("&[\n{},\n]", items.join(",\n")) }
 }

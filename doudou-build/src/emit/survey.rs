@@ -50,23 +50,30 @@ struct Visits<'a> {
 }
 
 impl Visits<'_> {
+    /// Visits a parameter, if it can violate any number of rules.
     fn param(&mut self, param: &Param) -> Option<String> {
         let ty = &param.ty.ty;
         let mut is_unbounded = matches!(ty.without_option(), Type::List(..) | Type::Map(..));
         ty.each_named(&mut |id| is_unbounded |= self.service.type_def(id).openings.is_some());
-        (is_unbounded && param.is_checkable).then(|| self.value(ty, false, &[], true))?
+        if !is_unbounded || !param.is_checkable {
+            return None;
+        }
+        self.value(ty, false, &[], true)
     }
 
     fn fields(&mut self, openings: &Openings) -> Option<String> {
         let visits =
             openings.fields.iter().filter_map(|field| self.field(field, openings.is_refutable));
-        Some(visits.collect::<String>()).filter(|text| !text.is_empty())
+        non_empty(visits.collect())
     }
 
+    /// Visits a field. With `is_refutable`, the pattern of its variant may fail to match.
     fn field(&mut self, field: &OpenField, is_refutable: bool) -> Option<String> {
         let OpenField { variant, member, key, ty, rules } = field;
         let all: Vec<_> = rules.all.iter().collect();
         let visit = self.value(&ty.ty, ty.is_maybe(), &all, rules.dive)?;
+
+        // The pattern of a variant binds `value` to the field.
         let value = if variant.is_some() { "value".to_owned() } else { format!("&value.{member}") };
         let visit = match key {
             Some(key) => {
@@ -75,6 +82,7 @@ impl Visits<'_> {
             None if variant.is_some() => visit,
             None => format!("let value = {value};\n{visit}"),
         };
+
         let Some(variant) = variant else { return Some(visit) };
         let binding = format!("let {variant} {{ {member}: value, .. }} = value");
         Some(if is_refutable {
@@ -84,7 +92,8 @@ impl Visits<'_> {
         })
     }
 
-    /// Applies `rules`, and with `dives` validates the declared type in `ty`.
+    /// Applies `rules`, and with `dives` validates the declared type in `ty`. With `is_maybe`, an
+    /// `Option` in the model is a `doudou_rt::Maybe` in Rust.
     fn value(&mut self, ty: &Type, is_maybe: bool, rules: &[&Rule], dives: bool) -> Option<String> {
         let mut code = Code::default();
         let mut inner = Vec::new();
@@ -99,6 +108,7 @@ impl Visits<'_> {
                 _ => {}
             }
         }
+
         let parts = match ty {
             Type::Named(id) if dives => self.named(*id),
             Type::Option(item) => self.value(item, false, &inner, dives).map(|visit| {
@@ -113,11 +123,16 @@ impl Visits<'_> {
             }),
             _ => None,
         };
-        Some(code.into_text() + &parts.unwrap_or_default()).filter(|text| !text.is_empty())
+        non_empty(code.into_text() + &parts.unwrap_or_default())
     }
 
+    /// Validates a declared type. Its fields are visited by its function, or in place if it is
+    /// generic.
     fn named(&mut self, id: TypeId) -> Option<String> {
-        let def = Some(self.service.type_def(id)).filter(|def| def.ruled)?;
+        let def = self.service.type_def(id);
+        if !def.ruled {
+            return None;
+        }
         let parts = match &def.openings {
             Some(openings @ Openings { path: Some(path), .. }) => {
                 self.called.push((id, path, openings));
@@ -133,6 +148,10 @@ impl Visits<'_> {
         };
         Some(format!("survey.value(value, {});\n", parts.as_deref().unwrap_or("|_| {}")))
     }
+}
+
+fn non_empty(statements: String) -> Option<String> {
+    if statements.is_empty() { None } else { Some(statements) }
 }
 
 /// Whether a rule can be applied without the names that are in scope at its declaration.

@@ -15,11 +15,15 @@ pub(super) fn service_function(service: &Service) -> String {
     if service.tools().next().is_none() {
         return String::new();
     }
+
     let definitions = Definitions::new(service);
     let aliased = with_aliases(service);
     let accepted = Definitions::new(&aliased);
     let mut tools = String::new();
     for (index, name, method) in service.tools() {
+        // The first line is the entry of `tools/list`. The second is the schema that the server
+        // checks a call against.
+        let definition = definitions.of(name, method) + "\n" + &accepted.arguments(service, method);
         tools += &format!(
             "{MODULE}::Tool {{
                 name: {name:?},
@@ -28,13 +32,12 @@ pub(super) fn service_function(service: &Service) -> String {
                 arguments: &[\n{arguments}],
                 output: {MODULE}::Output::{output},
             }},\n",
-            definition = literal(
-                &(definitions.of(name, method) + "\n" + &accepted.arguments(service, method))
-            ),
+            definition = literal(&definition),
             arguments = method.arguments(service).iter().map(line).collect::<String>(),
             output = output(service, method),
         );
     }
+
     let schemes: BTreeSet<_> = service.tools().flat_map(|(.., method)| &method.security).collect();
     let guard = if schemes.is_empty() {
         "None".to_owned()
@@ -85,6 +88,7 @@ fn line(argument: &Argument<'_>) -> String {
     format!("({:?}, {}),\n", argument.name, location(argument, &format!("{MODULE}::")))
 }
 
+/// Returns the variant of the runtime's `Output` for a method's result.
 fn output(service: &Service, method: &Method) -> &'static str {
     match method.result_body(service) {
         None => "Empty",

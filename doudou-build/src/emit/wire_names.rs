@@ -48,6 +48,7 @@ struct Tables<'a> {
 }
 
 impl Tables<'_> {
+    /// Returns a reference to the table of a type, or `None` if it has no rules.
     fn reference(&mut self, ty: &Type) -> Option<String> {
         match ty {
             Type::Option(inner) => self.reference(inner),
@@ -57,17 +58,16 @@ impl Tables<'_> {
                 Some(format!("&{}", table(&[entry("*", "*", &[], Some(names))])))
             }
             Type::Named(id) => {
-                let def = Some(self.service.type_def(*id)).filter(|def| def.ruled)?;
-                Some(match &def.kind {
-                    _ if !def.garde.transparent => {
-                        self.referenced.push(*id);
-                        format!("&NAMES_{}", id.0)
-                    }
-                    TypeKind::Newtype(inner, _) => {
-                        self.reference(&inner.ty).unwrap_or_else(|| format!("{NAMES}::EMPTY"))
-                    }
-                    _ => END.to_owned(),
-                })
+                let def = self.service.type_def(*id);
+                if !def.ruled {
+                    return None;
+                }
+                if !def.garde.transparent {
+                    self.referenced.push(*id);
+                    return Some(format!("&NAMES_{}", id.0));
+                }
+                let TypeKind::Newtype(inner, _) = &def.kind else { return Some(END.to_owned()) };
+                Some(self.reference(&inner.ty).unwrap_or_else(|| format!("{NAMES}::EMPTY")))
             }
             _ => None,
         }
@@ -79,27 +79,26 @@ impl Tables<'_> {
     fn fields(&mut self, groups: &[(&str, &Fields)]) -> Vec<String> {
         let mut by_name: BTreeMap<&str, Vec<(String, &Field)>> = BTreeMap::new();
         for (key, fields) in groups {
-            for field in
-                fields.fields.iter().filter(|field| !field.rules.all.is_empty() || field.rules.dive)
-            {
-                let levels = [*key, if field.flatten { "" } else { &field.wire }];
-                let levels: Vec<_> = levels.into_iter().filter(|level| !level.is_empty()).collect();
-                by_name.entry(&field.name).or_default().push((levels.join("\0"), field));
+            for field in fields.fields.iter().filter(|field| is_validated(field)) {
+                by_name.entry(&field.name).or_default().push((wire_path(key, field), field));
             }
         }
-        let entries = by_name.iter().map(|(name, uses)| {
+
+        let mut entries = Vec::new();
+        for (name, uses) in &by_name {
             let (wire, field) = &uses[0];
-            if uses.len() == 1 {
+            entries.push(if uses.len() == 1 {
                 self.field(name, wire, &field.rules, &field.ty.ty)
             } else if uses.iter().any(|(other, _)| other != wire) {
-                entry(name, "", &[], Some(END.to_owned()))
+                final_entry(name, "")
             } else if uses.iter().any(|(_, other)| other.ty.ty != field.ty.ty) {
-                entry(name, wire, &[], Some(END.to_owned()))
+                final_entry(name, wire)
             } else {
+                // The rules of the uses may differ. An entry without rules allows any.
                 self.field(name, wire, &Rules::default(), &field.ty.ty)
-            }
-        });
-        entries.collect()
+            });
+        }
+        entries
     }
 
     fn field(&mut self, rust: &str, wire: &str, rules: &Rules, ty: &Type) -> String {
@@ -134,35 +133,49 @@ impl Tables<'_> {
                 Data::Value(_) | Data::None => {}
             }
         }
-        let mut fields = structs.iter().flat_map(|(_, fields)| &fields.fields);
-        let is_checked = |field: &Field| !field.rules.all.is_empty() || field.rules.dive;
-        let shares_first_item = fields.any(|field| field.name == "0" && is_checked(field));
+
         let mut entries = self.fields(&structs);
-        let of_values = match values[..] {
-            [] => None,
-            // Garde calls both a value and the first item of a tuple variant `0`. The first entry wins.
-            _ if shares_first_item => {
-                entries.insert(0, entry("0", "", &[], Some(END.to_owned())));
-                None
-            }
-            [(key, ty)] => Some(entry("0", key, &[], self.reference(ty))),
-            _ => Some(entry("0", "", &[], self.merged(&values).or_else(|| Some(END.to_owned())))),
-        };
-        entries.extend(of_values);
+        if values.is_empty() {
+            return entries;
+        }
+
+        // Garde calls both a value and the first item of a tuple variant `0`. The first entry wins.
+        let mut fields = structs.iter().flat_map(|(_, fields)| &fields.fields);
+        let shares_first_item = fields.any(|field| field.name == "0" && is_validated(field));
+        if shares_first_item {
+            entries.insert(0, final_entry("0", ""));
+        } else if let [(key, ty)] = values[..] {
+            entries.push(entry("0", key, &[], self.reference(ty)));
+        } else {
+            let names = self.merged(&values).unwrap_or_else(|| END.to_owned());
+            entries.push(entry("0", "", &[], Some(names)));
+        }
         entries
     }
 
     /// Returns one table for the values of several variants, if all of them are structs.
     fn merged(&mut self, values: &[(&str, &Type)]) -> Option<String> {
         let service = self.service;
-        let structs = values.iter().map(|(key, ty)| {
+        let mut structs = Vec::new();
+        for (key, ty) in values {
             let Type::Named(id) = ty else { return None };
             let TypeKind::Struct(fields) = &service.type_def(*id).kind else { return None };
-            Some((*key, fields))
-        });
-        let structs: Vec<_> = structs.collect::<Option<_>>()?;
+            structs.push((*key, fields));
+        }
         Some(format!("&{}", table(&self.fields(&structs))))
     }
+}
+
+fn is_validated(field: &Field) -> bool {
+    !field.rules.all.is_empty() || field.rules.dive
+}
+
+/// Returns the keys that lead to a field, separated by `\0`. An empty `enclosing_key` and a
+/// flattened field add no level.
+fn wire_path(enclosing_key: &str, field: &Field) -> String {
+    let levels = [enclosing_key, if field.flatten { "" } else { &field.wire }];
+    let levels: Vec<_> = levels.into_iter().filter(|level| !level.is_empty()).collect();
+    levels.join("\0")
 }
 
 fn table(entries: &[String]) -> String {
@@ -172,6 +185,11 @@ fn table(entries: &[String]) -> String {
 fn entry(rust: &str, wire: &str, rules: &[&str], inner: Option<String>) -> String {
     let inner = inner.map_or("None".to_owned(), |names| format!("Some({names})"));
     format!("{NAME} {{ rust: {rust:?}, wire: {wire:?}, rules: &{rules:?}, inner: {inner} }}")
+}
+
+/// Returns an entry at which the JSON pointer of a violation ends.
+fn final_entry(rust: &str, wire: &str) -> String {
+    entry(rust, wire, &[], Some(END.to_owned()))
 }
 
 fn rule_names(rule: &Rule) -> Vec<&str> {

@@ -34,12 +34,14 @@ pub(super) fn push(out: &mut String, depth: usize, line: &str) {
 
 fn fits(depth: usize, line: &str) -> bool {
     let room = WIDTH.saturating_sub(depth * INDENT.len());
+    // The length in bytes is faster to get, and never less than the number of characters.
     line.len() <= room || line.chars().count() <= room
 }
 
 /// Lines with their indentation levels.
 type Lines = Vec<(usize, String)>;
 
+/// Breaks a comment at the last space that fits. The second line repeats the marker, such as `///`.
 fn split_comment(depth: usize, line: &str) -> Option<Lines> {
     let (marker, _) = line.split_once(' ')?;
     let spaces = line.match_indices(' ').skip(1).map(|(at, _)| at);
@@ -47,43 +49,60 @@ fn split_comment(depth: usize, line: &str) -> Option<Lines> {
     Some(vec![(depth, line[..at].to_owned()), (depth, format!("{marker}{}", &line[at..]))])
 }
 
+/// Breaks a line of code once, in the first way that applies: after an assignment whose value then
+/// fits, before the `for` of an `impl`, between chained calls, inside brackets, or after any
+/// assignment.
 fn split_code(depth: usize, line: &str) -> Option<Lines> {
     let Outline { groups, calls, assignment, .. } = Outline::of(line);
-    let continued = |line: &str, cuts: &[usize]| -> Lines {
-        let depths = std::iter::once(depth).chain(std::iter::repeat(depth + 1));
-        depths.zip(pieces(line, cuts).map(str::to_owned)).collect()
-    };
-    if let Some(at) = assignment.filter(|at| fits(depth + 1, line[*at..].trim_start())) {
-        return Some(continued(line, &[at]));
+    if let Some(at) = assignment
+        && fits(depth + 1, line[at..].trim_start())
+    {
+        return Some(split_at_offsets(depth, line, &[at]));
     }
     if line.starts_with("impl")
         && let Some(at) = line.rfind(" for ")
     {
-        let head = line.strip_suffix(" {");
-        let mut lines = continued(head.unwrap_or(line), &[at]);
-        lines.extend(head.map(|_| (depth, "{".to_owned())));
+        let Some(head) = line.strip_suffix(" {") else {
+            return Some(split_at_offsets(depth, line, &[at]));
+        };
+        let mut lines = split_at_offsets(depth, head, &[at]);
+        lines.push((depth, "{".to_owned()));
         return Some(lines);
     }
     if !calls.is_empty() {
-        return Some(continued(line, &calls));
+        return Some(split_at_offsets(depth, line, &calls));
     }
+    if let Some(group) = group_to_split(line, &groups, assignment)
+        && (assignment.is_none() || fits(depth, &line[..=group.open]))
+    {
+        return Some(split_group(depth, line, group));
+    }
+    assignment.map(|at| split_at_offsets(depth, line, &[at]))
+}
+
+/// Cuts a line at byte offsets, and indents each piece after the first by one more level.
+fn split_at_offsets(depth: usize, line: &str, cuts: &[usize]) -> Lines {
+    let depths = std::iter::once(depth).chain(std::iter::repeat(depth + 1));
+    depths.zip(pieces(line, cuts).map(str::to_owned)).collect()
+}
+
+/// Chooses the brackets to break. In a signature, they are those of the parameters. Elsewhere they
+/// are the longest ones, preferably after the `assignment`.
+fn group_to_split(line: &str, groups: &[Group], assignment: Option<usize>) -> Option<Group> {
+    let mut groups = groups.iter().copied();
     let is_signature = ["fn ", "pub fn ", "async fn "].iter().any(|start| line.starts_with(start));
-    let group = if is_signature {
-        groups.iter().find(|(open, close)| &line[*open..=*open] == "(" && close - open > 1)
-    } else {
-        let long = groups.iter().filter(|(open, close)| close - open > SHORT + 1);
-        long.max_by_key(|(open, close)| (assignment < Some(*open), close - open))
-    };
-    match (group, assignment) {
-        (Some(&(open, close)), _) if assignment.is_none() || fits(depth, &line[..=open]) => {
-            Some(split_group(depth, line, open, close))
-        }
-        (_, at) => at.map(|at| continued(line, &[at])),
+    if is_signature {
+        return groups
+            .find(|group| line[group.open..].starts_with('(') && group.inner_length() > 0);
     }
+    groups.filter(|group| group.inner_length() > SHORT).max_by_key(|group| {
+        let follows_assignment = assignment.is_none_or(|at| at < group.open);
+        (follows_assignment, group.inner_length())
+    })
 }
 
 /// Puts each item between two brackets on its own line.
-fn split_group(depth: usize, line: &str, open: usize, close: usize) -> Lines {
+fn split_group(depth: usize, line: &str, Group { open, close }: Group) -> Lines {
     let inside = &line[open + 1..close];
     let commas = Outline::of(inside).commas;
     // A trailing comma would change the meaning of `(a)`, `{ a }` and `<A as B>`.
@@ -92,6 +111,7 @@ fn split_group(depth: usize, line: &str, open: usize, close: usize) -> Lines {
     let is_field = inside.split_whitespace().next().is_some_and(|word| word.ends_with(':'));
     let is_list =
         !commas.is_empty() || is_slice || is_field || (is_call && !line[open..].starts_with('['));
+
     let mut lines = vec![(depth, line[..=open].to_owned())];
     for item in pieces(inside, &commas) {
         let comma = if is_list && !item.ends_with([',', '.']) { "," } else { "" };
@@ -108,11 +128,25 @@ fn pieces<'a>(text: &'a str, cuts: &'a [usize]) -> impl Iterator<Item = &'a str>
     starts.zip(ends).map(|(start, end)| text[start..end].trim()).filter(|piece| !piece.is_empty())
 }
 
+/// The byte offsets of an opening bracket and its closing bracket.
+#[derive(Clone, Copy)]
+struct Group {
+    open: usize,
+    close: usize,
+}
+
+impl Group {
+    /// Returns the number of bytes between the brackets.
+    fn inner_length(self) -> usize {
+        self.close - self.open - 1
+    }
+}
+
 /// The possible break points of a line outside brackets and strings, as byte offsets.
 #[derive(Default)]
 struct Outline {
-    /// The offsets of each opening bracket and its closing bracket.
-    groups: Vec<(usize, usize)>,
+    /// The outermost pairs of brackets.
+    groups: Vec<Group>,
     /// The end of each comma.
     commas: Vec<usize>,
     /// The dots between chained calls.
@@ -129,22 +163,27 @@ impl Outline {
         let mut depth = 0;
         let mut open = 0;
         while at < bytes.len() {
-            let before = |text: &str| bytes[..at].ends_with(text.as_bytes());
+            let follows = |text: &str| bytes[..at].ends_with(text.as_bytes());
             match bytes[at] {
                 b'"' => at = closing_quote(line, at),
                 b'(' | b'[' | b'{' | b'<' => {
-                    open = if depth == 0 { at } else { open };
+                    if depth == 0 {
+                        open = at;
+                    }
                     depth += 1;
                 }
-                b'>' if before("-") || before("=") => {}
+                // The end of an arrow is not a bracket.
+                b'>' if follows("-") || follows("=") => {}
                 b')' | b']' | b'}' | b'>' if depth > 0 => {
                     depth -= 1;
-                    outline.groups.extend((depth == 0).then_some((open, at)));
+                    if depth == 0 {
+                        outline.groups.push(Group { open, close: at });
+                    }
                 }
                 _ if depth > 0 => {}
                 b',' => outline.commas.push(at + 1),
-                b'.' if before(")") && !line[at..].starts_with(".await") => outline.calls.push(at),
-                b' ' if before(" =") || before(" =>") => {
+                b'.' if follows(")") && !line[at..].starts_with(".await") => outline.calls.push(at),
+                b' ' if follows(" =") || follows(" =>") => {
                     outline.assignment.get_or_insert(at);
                 }
                 _ => {}
@@ -159,11 +198,14 @@ impl Outline {
 fn closing_quote(line: &str, start: usize) -> usize {
     let prefix = line[..start].trim_end_matches('#');
     if prefix.ends_with('r') {
+        // A raw string ends with a quote and as many `#` as it starts with.
         let end = format!("\"{}", &line[prefix.len()..start]);
         return line[start + 1..].find(&end).map_or(line.len(), |at| start + 1 + at);
     }
     let mut at = start + 1;
-    while let Some(byte) = line.as_bytes().get(at).filter(|byte| **byte != b'"') {
+    while let Some(byte) = line.as_bytes().get(at)
+        && *byte != b'"'
+    {
         at += if *byte == b'\\' { 2 } else { 1 };
     }
     at

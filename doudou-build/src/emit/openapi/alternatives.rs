@@ -19,15 +19,17 @@ impl<'a> Alternative<'a> {
     }
 
     pub(super) fn of(schemas: Schemas<'_>, reply: &'a Reply) -> Self {
-        let schema = reply.body.as_ref().map(|body| match reply.format {
-            BodyFormat::Bytes => schemas.schema(&Type::Bytes),
-            _ => schemas.value(&body.ty.ty, &about(body)),
-        });
-        let content = reply
-            .media_types()
-            .into_iter()
-            .filter_map(|media_type| Some((media_type, schema.clone()?)));
-        Self { headers: reply.headers.iter().collect(), content: content.collect() }
+        let mut content = Vec::new();
+        if let Some(body) = &reply.body {
+            let schema = match reply.format {
+                BodyFormat::Bytes => schemas.schema(&Type::Bytes),
+                _ => schemas.value(&body.ty.ty, &about(body)),
+            };
+            for media_type in reply.media_types() {
+                content.push((media_type, schema.clone()));
+            }
+        }
+        Self { headers: reply.headers.iter().collect(), content }
     }
 }
 
@@ -46,14 +48,17 @@ pub(super) fn merged(schemas: Schemas<'_>, description: &str, all: &[Alternative
     response
 }
 
+/// Describes each header of the alternatives once, with the spelling and docs of its first use.
 fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     let fields = || all.iter().flat_map(|one| one.headers.iter().copied());
     let mut by_name: HashMap<String, Vec<&Field>> = HashMap::new();
-    fields()
-        .for_each(|field| by_name.entry(field.wire.to_ascii_lowercase()).or_default().push(field));
+    for field in fields() {
+        by_name.entry(field.wire.to_ascii_lowercase()).or_default().push(field);
+    }
+
     let mut described: Vec<(String, Node)> = Vec::new();
     for field in fields() {
-        let Some(same) = by_name.remove(&field.wire.to_ascii_lowercase()) else { continue };
+        let Some(uses) = by_name.remove(&field.wire.to_ascii_lowercase()) else { continue };
         let mut header = object();
         if !field.docs.is_empty() {
             header.set("description", &field.docs);
@@ -61,18 +66,19 @@ fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)>
         if field.deprecated {
             header.set("deprecated", true);
         }
-        if same.iter().filter(|field| super::is_required(&field.ty.ty, &field.rules)).count()
-            >= all.len()
-        {
+        // A header is required only if every alternative requires it.
+        let required = uses.iter().filter(|field| super::is_required(&field.ty.ty, &field.rules));
+        if required.count() >= all.len() {
             header.set("required", true);
         }
         let types =
-            same.iter().map(|field| super::text_schema(schemas, &field.ty.ty, &about(field)));
+            uses.iter().map(|field| super::text_schema(schemas, &field.ty.ty, &about(field)));
         described.push((field.wire.clone(), header.with("schema", any_of(types))));
     }
     described
 }
 
+/// Describes each media type of the alternatives once, with all the schemas that it may have.
 fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     let bodies = || all.iter().flat_map(|one| &one.content);
     let mut content: Vec<(String, Node)> = Vec::new();
@@ -86,6 +92,7 @@ fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     content
 }
 
+/// Returns the union of the distinct schemas; a single one is returned as it is.
 pub(super) fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
     let mut distinct: Vec<_> = schemas.collect();
     let mut seen = BTreeSet::new();

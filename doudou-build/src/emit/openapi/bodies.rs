@@ -22,38 +22,51 @@ fn whole(schemas: Schemas<'_>, method: &Method, param: &Param) -> Node {
         _ => ("application/octet-stream", schemas.schema(&Type::Bytes)),
     };
     let mut media = object().with("schema", schema);
-    if let Some(example) =
-        param.example.as_ref().filter(|example| !(example.is_null() && param.is_optional_body()))
+    if let Some(example) = &param.example
+        && !(example.is_null() && param.is_optional_body())
     {
         media.set("example", example.clone());
     }
-    let parts = form(schemas, method, Place::Part, MULTIPART);
-    let content = match &param.media_types[..] {
-        [] => object().with(default_type, media),
-        types => types.iter().fold(object(), |content, name| {
-            let parts = parts.as_ref().filter(|_| has_essence(name, MULTIPART));
-            content
-                .with(name, parts.map_or_else(|| media.clone(), |parts| with_parts(&media, parts)))
-        }),
-    };
+
+    let parts_body = form(schemas, method, Place::Part, MULTIPART);
+    // The media type object of the method's multipart parameters.
+    let parts = parts_body.as_ref().and_then(multipart);
+    let mut content = object();
+    if param.media_types.is_empty() {
+        content.set(default_type, media.clone());
+    }
+    for name in &param.media_types {
+        match parts {
+            Some(parts) if has_essence(name, MULTIPART) => {
+                content.set(name, with_parts(&media, parts));
+            }
+            _ => content.set(name, media.clone()),
+        }
+    }
+
     let mut body = object();
     let docs = with_limit(param);
     if !docs.is_empty() {
         body.set("description", docs);
     }
-    let needed = if param.is_optional_body() {
-        param.rules.is_required()
-    } else if param.is_form_only() {
+    body.with("content", content).with("required", is_body_required(schemas, param, parts))
+}
+
+/// Whether a request must have the body `param`. `parts` describes the parts beside it.
+fn is_body_required(schemas: Schemas<'_>, param: &Param, parts: Option<&Node>) -> bool {
+    if param.is_optional_body() {
+        return param.rules.is_required();
+    }
+    if param.is_form_only() {
         // A missing form is read as one without fields.
         let fields = schemas.service.fields_of(&param.ty.ty).unwrap_or_default();
         let is_needed = |field: &Field| field.required && is_required(&field.ty.ty, &field.rules);
-        let of_parts = parts.as_ref().and_then(|parts| multipart(parts)?.get("schema"));
-        fields.iter().any(is_needed) || of_parts.is_some_and(|schema| schema.has("required"))
-    } else {
-        // A missing text or binary body is read as empty.
-        param.place == Place::Body || param.rules.refuse_empty_text()
-    };
-    body.with("content", content).with("required", needed)
+        let parts_schema = parts.and_then(|parts| parts.get("schema"));
+        return fields.iter().any(is_needed)
+            || parts_schema.is_some_and(|schema| schema.has("required"));
+    }
+    // A missing text or binary body is read as empty.
+    param.place == Place::Body || param.rules.refuse_empty_text()
 }
 
 /// Returns the media type object of a multipart request body.
@@ -61,12 +74,10 @@ fn multipart(body: &Node) -> Option<&Node> {
     body.get("content")?.get(MULTIPART)
 }
 
-/// Describes a multipart form that has the fields of `value` and those of the request body `parts`.
+/// Describes a multipart form that has the fields of two media type objects.
 fn with_parts(value: &Node, parts: &Node) -> Node {
-    let both = [Some(value), multipart(parts)].into_iter().flatten();
-    let schemas = both.filter_map(|media| media.get("schema").cloned());
-    let media = multipart(parts).cloned().unwrap_or_else(object);
-    media.with("schema", object().with("allOf", Node::list(schemas)))
+    let schemas = [value, parts].into_iter().filter_map(|media| media.get("schema").cloned());
+    parts.clone().with("schema", object().with("allOf", Node::list(schemas)))
 }
 
 /// Describes a form whose fields are the parameters in `place`.
@@ -94,17 +105,18 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
         if let Some(separator) = param.separator {
             encoding.push((param.wire.clone(), list_style(separator)));
         }
-        let is_json = is_json && !matches!(param.ty.ty, Type::Option(_));
-        if is_json || param.default.is_none() && is_required(&param.ty.ty, &param.rules) {
+        let is_required_json = is_json && !matches!(param.ty.ty, Type::Option(_));
+        if is_required_json || param.default.is_none() && is_required(&param.ty.ty, &param.rules) {
             required.push(Node::from(&param.wire));
         }
     }
     if properties.is_empty() {
         return None;
     }
+
     let mut schema = object().with("type", "object").with("properties", Node::Object(properties));
-    let needed = !required.is_empty();
-    if needed {
+    let has_required_fields = !required.is_empty();
+    if has_required_fields {
         schema.set("required", Node::list(required));
     }
     let mut content = object().with("schema", schema);
@@ -113,16 +125,22 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
     }
     // A multipart body needs at least one part (RFC 2046 §5.1.1). With `#[form(multipart)]`, the
     // body may be absent instead.
-    let needed =
-        needed || place == Place::Part && !method.params.iter().any(|param| param.is_multipart);
+    let needs_a_part =
+        place == Place::Part && !method.params.iter().any(|param| param.is_multipart);
+    let needed = has_required_fields || needs_a_part;
     Some(object().with("content", object().with(media_type, content)).with("required", needed))
 }
 
 /// Returns a parameter's description followed by its size limit.
 fn with_limit(param: &Param) -> String {
-    let limit = param.limit.map(|bytes| format!("At most {}.", amount(bytes)));
-    let docs = Some(param.docs.clone()).filter(|docs| !docs.is_empty());
-    docs.into_iter().chain(limit).collect::<Vec<_>>().join("\n\n")
+    let mut paragraphs = Vec::new();
+    if !param.docs.is_empty() {
+        paragraphs.push(param.docs.clone());
+    }
+    if let Some(bytes) = param.limit {
+        paragraphs.push(format!("At most {}.", amount(bytes)));
+    }
+    paragraphs.join("\n\n")
 }
 
 fn amount(bytes: u64) -> String {

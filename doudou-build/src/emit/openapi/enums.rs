@@ -70,7 +70,7 @@ impl Schemas<'_> {
             if !texts.iter().any(|variant| variant.other) {
                 node.set("enum", Node::list(texts.iter().map(|one| Node::from(&one.wire))));
             }
-            node.add_paragraph(&list(&texts));
+            node.add_paragraph(&markdown_list(&texts));
             schemas.push(node);
         }
         for variant in others {
@@ -101,6 +101,8 @@ impl Schemas<'_> {
         self.described(node, variant)
     }
 
+    /// Returns the union of an enum with a tag, and the named schemas of its variants. `schema`
+    /// builds one of those from the variant and the name and schema of its tag property.
     fn tagged(
         self,
         item: &Enum,
@@ -109,22 +111,20 @@ impl Schemas<'_> {
     ) -> (Node, Vec<(String, Node)>) {
         let known = item.variants.iter().filter(|variant| !variant.other);
         let known: Vec<Node> = known.map(|variant| Node::from(&variant.wire)).collect();
-        let variants: Vec<(String, Node)> = item
-            .variants
-            .iter()
-            .map(|variant| {
-                let key = if variant.other {
-                    // Matches any tag except those of the other variants.
-                    object()
-                        .with("type", "string")
-                        .with("not", object().with("enum", Node::list(known.clone())))
-                } else {
-                    self.constant(&variant.wire)
-                };
-                let node = schema(variant, (tag.to_owned(), key));
-                (variant.schema.clone(), self.described(node, variant))
-            })
-            .collect();
+        let mut variants = Vec::new();
+        for variant in &item.variants {
+            let tag_schema = if variant.other {
+                // Matches any tag except those of the other variants.
+                object()
+                    .with("type", "string")
+                    .with("not", object().with("enum", Node::list(known.clone())))
+            } else {
+                self.constant(&variant.wire)
+            };
+            let node = schema(variant, (tag.to_owned(), tag_schema));
+            variants.push((variant.schema.clone(), self.described(node, variant)));
+        }
+
         let named = item.variants.iter().map(|variant| (&*variant.wire, &*variant.schema));
         (one_of(tag, named), variants)
     }
@@ -135,13 +135,13 @@ impl Schemas<'_> {
         match &variant.data {
             Data::None => tag_alone(tag),
             Data::Fields(fields) => self.object_schema(fields, vec![tag]),
-            Data::Value(value) => match self.inside(&value.ty) {
+            Data::Value(value) => match self.without_newtypes(&value.ty) {
                 Type::Map(_, value) => {
                     tag_alone(tag).with("additionalProperties", self.schema(value))
                 }
                 Type::Named(id) => match &self.service.type_def(*id).kind {
                     // Inline the fields: the referenced schema would reject the tag.
-                    TypeKind::Struct(fields) if self.is_whole(fields) => {
+                    TypeKind::Struct(fields) if self.restricts_other_keys(fields) => {
                         self.object_schema(fields, vec![tag])
                     }
                     _ => {
@@ -154,15 +154,15 @@ impl Schemas<'_> {
     }
 
     /// Whether a struct's schema restricts additional properties.
-    fn is_whole(self, fields: &crate::model::Fields) -> bool {
+    fn restricts_other_keys(self, fields: &crate::model::Fields) -> bool {
         self.fields_schema(fields).has("additionalProperties")
     }
 
     /// Unwraps newtypes.
-    fn inside<'a>(&'a self, ty: &'a Type) -> &'a Type {
+    fn without_newtypes<'a>(&'a self, ty: &'a Type) -> &'a Type {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
-                TypeKind::Newtype(inner, _) => self.inside(&inner.ty),
+                TypeKind::Newtype(inner, _) => self.without_newtypes(&inner.ty),
                 _ => ty,
             },
             ty => ty,
@@ -173,16 +173,19 @@ impl Schemas<'_> {
     fn adjacent(self, variant: &Variant, tag: (String, Node), content: &str, item: &Enum) -> Node {
         let mut required = vec![Node::from(&tag.0)];
         let mut properties = vec![tag];
-        let (data, needed) = match &variant.data {
-            Data::None => (None, false),
+        match &variant.data {
+            Data::None => {}
             Data::Value(value) => {
-                let optional = matches!(value.ty, Type::Option(_));
-                (Some(self.schema(&value.ty)), !optional)
+                properties.push((content.to_owned(), self.schema(&value.ty)));
+                if !matches!(value.ty, Type::Option(_)) {
+                    required.push(Node::from(content));
+                }
             }
-            Data::Fields(fields) => (Some(self.fields_schema(fields)), true),
-        };
-        properties.extend(data.map(|data| (content.to_owned(), data)));
-        required.extend(needed.then(|| Node::from(content)));
+            Data::Fields(fields) => {
+                properties.push((content.to_owned(), self.fields_schema(fields)));
+                required.push(Node::from(content));
+            }
+        }
         let node = object()
             .with("type", "object")
             .with("properties", Node::Object(properties))
@@ -198,35 +201,39 @@ impl Schemas<'_> {
     }
 }
 
-/// Combines schemas under the keyword `word`; a single schema is returned as it is.
-fn either(word: &str, mut schemas: Vec<Node>) -> Node {
-    match (schemas.len(), schemas.pop()) {
-        (1, Some(only)) => only,
-        (_, last) => object().with(word, Node::list(schemas.into_iter().chain(last))),
-    }
+/// Combines schemas under `keyword`; a single schema is returned as it is.
+fn either(keyword: &str, mut schemas: Vec<Node>) -> Node {
+    if schemas.len() == 1 { schemas.remove(0) } else { object().with(keyword, Node::List(schemas)) }
 }
 
 /// Formats the docs of unit variants as a Markdown list.
-fn list(variants: &[&Variant]) -> String {
+fn markdown_list(variants: &[&Variant]) -> String {
     // The schema of an open enum has no `enum`, so only this list names its values.
     let is_open = variants.iter().any(|variant| variant.other);
-    let lines = variants.iter().filter_map(|variant| {
-        let mut text = variant.docs.replace('\n', " ");
-        if !variant.aliases.is_empty() {
-            let aliases = variant.aliases.iter().map(|alias| format!("`{alias}`"));
-            let aliases = aliases.collect::<Vec<_>>().join(" or ");
-            let gap = if text.is_empty() { "" } else { " " };
-            text.push_str(&format!("{gap}Also read as {aliases}."));
+    let mut lines = Vec::new();
+    for variant in variants {
+        let text = one_line_docs(variant);
+        if !text.is_empty() {
+            lines.push(format!("- `{}`: {text}", variant.wire));
+        } else if is_open {
+            lines.push(format!("- `{}`", variant.wire));
         }
-        if variant.other {
-            let gap = if text.is_empty() { "" } else { " " };
-            text.push_str(&format!("{gap}Used for any unknown value."));
-        }
-        if text.is_empty() {
-            is_open.then(|| format!("- `{}`", variant.wire))
-        } else {
-            Some(format!("- `{}`: {text}", variant.wire))
-        }
-    });
-    lines.collect::<Vec<_>>().join("\n")
+    }
+    lines.join("\n")
+}
+
+/// Returns the docs of a variant on one line, with notes on its aliases and `#[serde(other)]`.
+fn one_line_docs(variant: &Variant) -> String {
+    let mut sentences = Vec::new();
+    if !variant.docs.is_empty() {
+        sentences.push(variant.docs.replace('\n', " "));
+    }
+    if !variant.aliases.is_empty() {
+        let aliases: Vec<_> = variant.aliases.iter().map(|alias| format!("`{alias}`")).collect();
+        sentences.push(format!("Also read as {}.", aliases.join(" or ")));
+    }
+    if variant.other {
+        sentences.push("Used for any unknown value.".to_owned());
+    }
+    sentences.join(" ")
 }

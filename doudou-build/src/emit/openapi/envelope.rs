@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::JSON;
 use super::alternatives::{Alternative, merged};
 use super::node::{Node, object};
-use super::responses::{description, successes};
+use super::responses::{Success, description, successes};
 use super::schema::Schemas;
 use crate::model::{
     Envelope, EnvelopeCode, ErrorDefault, ErrorVariant, Fields, Method, NoData, Statuses, Type,
@@ -17,26 +17,8 @@ pub(super) const FAILURE: &str = "EnvelopeFailure";
 const OK: Statuses = Statuses::Exact(200);
 
 pub(super) fn responses(schemas: Schemas<'_>, envelope: &Envelope, method: &Method) -> Node {
-    let mut by_status: BTreeMap<Statuses, Described<'_>> = BTreeMap::new();
-    for (statuses, description, mut alternatives) in successes(schemas, method) {
-        if (200..300).contains(&statuses.first()) && !matches!(statuses, Statuses::Exact(204 | 205))
-        {
-            alternatives.iter_mut().for_each(|result| wrap_result(schemas, envelope, result));
-        }
-        by_status.insert(statuses, Described { descriptions: vec![description], alternatives });
-    }
-    for variant in method.error_variants(schemas.service) {
-        let described = by_status.entry(sent_statuses(envelope, variant)).or_default();
-        let Some(code) = &variant.envelope_code else { continue };
-        let text = description(variant.statuses, [&*variant.docs].into_iter());
-        described.descriptions.push(format!("Code {code}: {text}"));
-        described.alternatives.push(declared_error(schemas, envelope, variant, code));
-    }
-    if envelope.sends_errors_as_ok {
-        by_status.entry(OK).or_default().descriptions.push("Any other code: a failure".to_owned());
-    }
     let mut responses = object();
-    for (statuses, mut described) in by_status {
+    for (statuses, mut described) in declared_by_status(schemas, envelope, method) {
         // The runtime can send any error status.
         if statuses.first() >= 400 || statuses == OK && envelope.sends_errors_as_ok {
             let mut error = other_error(schemas, envelope);
@@ -54,6 +36,35 @@ pub(super) fn responses(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
             .set("default", object().with("$ref", format!("#/components/responses/{FAILURE}")));
     }
     responses
+}
+
+/// Groups the results and the declared errors of a method by the status with which they are sent.
+fn declared_by_status<'a>(
+    schemas: Schemas<'a>,
+    envelope: &Envelope,
+    method: &'a Method,
+) -> BTreeMap<Statuses, Described<'a>> {
+    let mut by_status: BTreeMap<Statuses, Described<'a>> = BTreeMap::new();
+    for Success { statuses, description, mut alternatives } in successes(schemas, method) {
+        let has_envelope = (200..300).contains(&statuses.first())
+            && !matches!(statuses, Statuses::Exact(204 | 205));
+        if has_envelope {
+            alternatives.iter_mut().for_each(|result| wrap_result(schemas, envelope, result));
+        }
+        by_status.insert(statuses, Described { descriptions: vec![description], alternatives });
+    }
+
+    for variant in method.error_variants(schemas.service) {
+        let described = by_status.entry(sent_statuses(envelope, variant)).or_default();
+        let Some(code) = &variant.envelope_code else { continue };
+        let text = description(variant.statuses, [&*variant.docs].into_iter());
+        described.descriptions.push(format!("Code {code}: {text}"));
+        described.alternatives.push(declared_error(schemas, envelope, variant, code));
+    }
+    if envelope.sends_errors_as_ok {
+        by_status.entry(OK).or_default().descriptions.push("Any other code: a failure".to_owned());
+    }
+    by_status
 }
 
 /// The answers that share a status.
@@ -95,6 +106,7 @@ pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
     for status in declared.chain(usual).collect::<BTreeSet<_>>() {
         errors.set(&status.to_string(), envelope.default_code(status).to_json());
     }
+
     let mut extension = object()
         .with("success", envelope.success_code.to_json())
         .with("successMessage", serde_json::json!(envelope.success_message))
@@ -139,6 +151,7 @@ fn sent_statuses(envelope: &Envelope, variant: &ErrorVariant) -> Statuses {
     if is_hidden && !asks_for_retry { OK } else { variant.statuses }
 }
 
+/// Puts each body of a result into the envelope. A result without a body gets an envelope too.
 fn wrap_result(schemas: Schemas<'_>, envelope: &Envelope, result: &mut Alternative<'_>) {
     let wrapped = |data| {
         let message = match envelope.success_message {
@@ -163,13 +176,14 @@ fn declared_error<'a>(
     code: &EnvelopeCode,
 ) -> Alternative<'a> {
     let fields = Fields { fields: variant.fields.clone(), ..Fields::default() };
-    let data = (!fields.fields.is_empty()).then(|| schemas.fields_schema(&fields));
+    let data = if fields.fields.is_empty() { None } else { Some(schemas.fields_schema(&fields)) };
     let mut error =
         Alternative::body(JSON, schema(schemas, envelope, Some(code), &Type::String, data));
     error.headers.extend(&variant.reply.headers);
     error
 }
 
+/// Describes an error with any code and no data.
 fn other_error<'a>(schemas: Schemas<'_>, envelope: &Envelope) -> Alternative<'a> {
     Alternative::body(JSON, schema(schemas, envelope, None, &Type::String, None))
 }
@@ -181,11 +195,10 @@ fn allow_data_of(
     envelope: &Envelope,
     error: &mut Alternative<'_>,
 ) {
-    let body = answer.and_then(|answer| answer.content.first());
-    let Some(data) = body.and_then(|(_, body)| body.get("properties")?.get(&envelope.data_key))
-    else {
-        return;
-    };
+    let Some(answer) = answer else { return };
+    let Some((_, body)) = answer.content.first() else { return };
+    let Some(answer_properties) = body.get("properties") else { return };
+    let Some(data) = answer_properties.get(&envelope.data_key) else { return };
     for properties in error.content.iter_mut().filter_map(|(_, body)| body.get_mut("properties")) {
         properties.set(&envelope.data_key, data.clone());
     }

@@ -62,18 +62,7 @@ fn exact_document(service: &Service, version: OpenApiVersion, audience: Audience
     let schemas = Schemas { service, version };
     let shown = |method: &&Method| !method.hidden || audience == Audience::Mock;
     let methods: Vec<&Method> = service.methods.iter().filter(shown).collect();
-    let mut paths: Vec<(String, Node)> = Vec::new();
-    let mut places = std::collections::HashMap::new();
-    for method in &methods {
-        let path = method.path.to_openapi();
-        let verb = method.verb.as_str().to_lowercase();
-        let at = *places.entry(path.clone()).or_insert_with(|| {
-            paths.push((path, object()));
-            paths.len() - 1
-        });
-        paths[at].1.set(&verb, operation(schemas, method));
-    }
-    let paths = Node::Object(paths);
+    let paths = paths(schemas, &methods);
     let components = components(schemas, &methods, &paths);
     object()
         .with("openapi", version.number())
@@ -83,6 +72,22 @@ fn exact_document(service: &Service, version: OpenApiVersion, audience: Audience
         .with("tags", tags(service, &methods))
         .with("paths", paths)
         .with("components", components)
+}
+
+/// Groups the operations by their path, in the order in which the paths first appear.
+fn paths(schemas: Schemas<'_>, methods: &[&Method]) -> Node {
+    let mut paths: Vec<(String, Node)> = Vec::new();
+    let mut positions = std::collections::HashMap::new();
+    for method in methods {
+        let path = method.path.to_openapi();
+        let position = *positions.entry(path.clone()).or_insert_with(|| {
+            paths.push((path, object()));
+            paths.len() - 1
+        });
+        let (_, path_item) = &mut paths[position];
+        path_item.set(&method.verb.as_str().to_lowercase(), operation(schemas, method));
+    }
+    Node::Object(paths)
 }
 
 fn info(service: &Service, version: OpenApiVersion) -> Node {
@@ -122,15 +127,16 @@ fn tags(service: &Service, methods: &[&Method]) -> Node {
     if names.is_empty() {
         names.push(&service.name);
     }
-    let described = |name: &String| {
-        let tag = object().with("name", name);
+
+    let mut tags = Vec::new();
+    for name in names {
+        let mut tag = object().with("name", name);
         if *name == service.name && !service.docs.is_empty() {
-            tag.with("description", &service.docs)
-        } else {
-            tag
+            tag.set("description", &service.docs);
         }
-    };
-    Node::list(names.into_iter().map(described))
+        tags.push(tag);
+    }
+    Node::List(tags)
 }
 
 fn components(schemas: Schemas<'_>, methods: &[&Method], paths: &Node) -> Node {
@@ -149,18 +155,18 @@ fn components(schemas: Schemas<'_>, methods: &[&Method], paths: &Node) -> Node {
 
 fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     let mut operation = object().with("tags", Node::list(method.tags.iter().map(Node::from)));
-    let (first, rest) = summary(&method.docs);
-    let (summary, rest) = match &method.summary {
+    let (summary, description) = match &method.summary {
         Some(summary) => (summary.clone(), &*method.docs),
-        None => (first, rest),
+        None => split_summary(&method.docs),
     };
     if !summary.is_empty() {
         operation.set("summary", summary);
     }
-    if !rest.is_empty() {
-        operation.set("description", rest);
+    if !description.is_empty() {
+        operation.set("description", description);
     }
     operation.set("operationId", &method.name);
+
     let declared = method.params.iter().flat_map(|param| parameters(schemas, method, param));
     let parameters: Vec<Node> = declared.chain(idempotency::parameter(method)).collect();
     if !parameters.is_empty() {
@@ -175,6 +181,7 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     } else {
         operation.set("responses", responses(schemas, method));
     }
+
     if method.is_exposed() {
         operation.set("x-expose", true);
     }
@@ -188,14 +195,14 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
 
 /// Splits a doc comment into summary and description. The summary is the first paragraph without
 /// its full stop, unless that is too long.
-fn summary(docs: &str) -> (String, &str) {
+fn split_summary(docs: &str) -> (String, &str) {
     const MAX_LENGTH: usize = 120;
     let (first, rest) = docs.split_once("\n\n").unwrap_or((docs, ""));
     let first = first.split_whitespace().collect::<Vec<_>>().join(" ");
-    match first.chars().count() {
-        0..=MAX_LENGTH => (first.strip_suffix('.').unwrap_or(&first).to_owned(), rest.trim()),
-        _ => (String::new(), docs),
+    if first.chars().count() > MAX_LENGTH {
+        return (String::new(), docs);
     }
+    (first.strip_suffix('.').unwrap_or(&first).to_owned(), rest.trim())
 }
 
 /// Returns the OpenAPI parameters for one method parameter.
@@ -227,7 +234,10 @@ fn parameters(schemas: Schemas<'_>, method: &Method, param: &Param) -> Vec<Node>
     if param.place == Place::Path && method.path.rest() == Some(&param.wire) {
         node.set("x-multi-segment", true);
     }
-    vec![node.merged(param.separator.map_or_else(object, list_style))]
+    if let Some(separator) = param.separator {
+        node = node.merged(list_style(separator));
+    }
+    vec![node]
 }
 
 /// Describes a list whose items are joined by a separator.
@@ -252,15 +262,15 @@ fn is_required(ty: &Type, rules: &Rules) -> bool {
 fn query_fields(schemas: Schemas<'_>, ty: &Type) -> Vec<Node> {
     let Type::Named(id) = ty else { return Vec::new() };
     let TypeKind::Struct(fields) = &schemas.service.type_def(*id).kind else { return Vec::new() };
-    let fields = fields.fields.iter().filter(|field| !field.read_only);
-    let nodes = fields.flat_map(|field| {
+    let mut nodes = Vec::new();
+    for field in fields.fields.iter().filter(|field| !field.read_only) {
         if field.flatten {
-            query_fields(schemas, &field.ty.ty)
+            nodes.extend(query_fields(schemas, &field.ty.ty));
         } else {
-            vec![query_field(schemas, field)]
+            nodes.push(query_field(schemas, field));
         }
-    });
-    nodes.collect()
+    }
+    nodes
 }
 
 fn query_field(schemas: Schemas<'_>, field: &Field) -> Node {

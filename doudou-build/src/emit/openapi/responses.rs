@@ -15,14 +15,14 @@ const RUNTIME_STATUSES: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
     let mut responses = object();
-    for (statuses, description, alternatives) in successes(schemas, method) {
+    for Success { statuses, description, alternatives } in successes(schemas, method) {
         responses.set(&statuses.to_string(), merged(schemas, &description, &alternatives));
     }
     if method.may_send(schemas.service, BodyFormat::Download) {
         add_download_statuses(schemas, method, &mut responses);
     }
     let declared = method.error_variants(schemas.service).iter().map(|variant| variant.statuses);
-    let implied = expected(schemas, method).map(Statuses::Exact).chain([Statuses::Default]);
+    let implied = implied_statuses(schemas, method).map(Statuses::Exact).chain([Statuses::Default]);
     for statuses in declared.chain(implied).collect::<BTreeSet<_>>() {
         responses.set(&statuses.to_string(), failure(schemas, statuses, method));
     }
@@ -32,16 +32,14 @@ pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
 /// Returns the responses under `components`.
 pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Node {
     let is_used = |statuses: Statuses| {
-        methods.iter().filter(|method| !method.has_envelope).any(|method| {
-            variants_for(schemas, statuses, method).is_empty()
-                && (statuses == Statuses::Default
-                    || expected(schemas, method).any(|status| status == statuses.first()))
-        })
+        methods.iter().any(|method| uses_shared_response(schemas, method, statuses))
     };
-    let described = |text: &str, of_problem: &str| {
-        let more = if schemas.service.error_format.is_some() { "" } else { of_problem };
-        generic(schemas, &format!("{text}{more}"))
+    // `problem_note` applies only to problem details, which `#[errors]` replaces.
+    let described = |text: &str, problem_note: &str| {
+        let note = if schemas.service.error_format.is_some() { "" } else { problem_note };
+        generic(schemas, &format!("{text}{note}"))
     };
+
     let mut responses = object();
     if is_used(Statuses::Exact(schemas.service.invalid_status)) {
         let text = "A parameter or the body is missing or invalid";
@@ -56,6 +54,16 @@ pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Nod
     responses
 }
 
+/// Whether a method may fail with these statuses, and has no error variant that describes them.
+fn uses_shared_response(schemas: Schemas<'_>, method: &Method, statuses: Statuses) -> bool {
+    if method.has_envelope || !variants_for(schemas, statuses, method).is_empty() {
+        return false;
+    }
+    statuses == Statuses::Default
+        || implied_statuses(schemas, method).any(|status| status == statuses.first())
+}
+
+/// Returns a reference to one of the [`shared_responses`].
 fn shared(name: &str) -> Node {
     object().with("$ref", format!("#/components/responses/{name}"))
 }
@@ -80,7 +88,8 @@ fn problem(schemas: Schemas<'_>, schema: Node) -> Alternative<'_> {
 fn challenged(response: Node) -> Node {
     const NAME: &str = "WWW-Authenticate";
     let headers = response.get("headers").cloned().unwrap_or_else(object);
-    if matches!(&headers, Node::Object(all) if all.iter().any(|(name, _)| name.eq_ignore_ascii_case(NAME)))
+    if let Node::Object(declared) = &headers
+        && declared.iter().any(|(name, _)| name.eq_ignore_ascii_case(NAME))
     {
         return response;
     }
@@ -91,7 +100,7 @@ fn challenged(response: Node) -> Node {
 }
 
 /// Returns the error statuses implied by a method's parameters and security.
-fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> + use<> {
+fn implied_statuses(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> + use<> {
     let is_keyed = method.idempotency_key.is_some();
     let refusals = [
         (schemas.service.invalid_status, !method.params.is_empty() || is_keyed),
@@ -103,11 +112,15 @@ fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> 
     refusals.into_iter().filter(|(_, expected)| *expected).map(|(status, _)| status)
 }
 
-/// Returns each status of a method's result, with its description and its responses.
-pub(super) fn successes<'a>(
-    schemas: Schemas<'a>,
-    method: &'a Method,
-) -> Vec<(Statuses, String, Vec<Alternative<'a>>)> {
+/// The responses of a method's result that share a status.
+pub(super) struct Success<'a> {
+    pub(super) statuses: Statuses,
+    pub(super) description: String,
+    pub(super) alternatives: Vec<Alternative<'a>>,
+}
+
+/// Returns the responses of a method's result, grouped by status.
+pub(super) fn successes<'a>(schemas: Schemas<'a>, method: &'a Method) -> Vec<Success<'a>> {
     let declared = method.responses(schemas.service);
     if declared.is_empty() {
         let description = if method.may_send(schemas.service, BodyFormat::Events) {
@@ -115,19 +128,21 @@ pub(super) fn successes<'a>(
         } else {
             reason(method.status)
         };
-        let statuses = Statuses::Exact(method.status);
-        return vec![(statuses, description.to_owned(), vec![plain(schemas, method)])];
+        return vec![Success {
+            statuses: Statuses::Exact(method.status),
+            description: description.to_owned(),
+            alternatives: vec![plain(schemas, method)],
+        }];
     }
+
     let mut successes = Vec::new();
     for statuses in declared.iter().map(|response| response.statuses).collect::<BTreeSet<_>>() {
         let same = || declared.iter().filter(|response| response.statuses == statuses);
-        let alternatives =
-            same().map(|response| Alternative::of(schemas, response.reply)).collect();
-        successes.push((
+        successes.push(Success {
             statuses,
-            description(statuses, same().map(|response| response.docs)),
-            alternatives,
-        ));
+            description: description(statuses, same().map(|response| response.docs)),
+            alternatives: same().map(|response| Alternative::of(schemas, response.reply)).collect(),
+        });
     }
     successes
 }
@@ -142,8 +157,12 @@ fn plain<'a>(schemas: Schemas<'_>, method: &Method) -> Alternative<'a> {
 fn add_download_statuses(schemas: Schemas<'_>, method: &Method, responses: &mut Node) {
     let declared = method.responses(schemas.service);
     let files = declared.iter().filter(|response| response.reply.format == BodyFormat::Download);
-    let files = files.map(|response| Alternative::of(schemas, response.reply));
-    let files: Vec<_> = files.chain(declared.is_empty().then(|| plain(schemas, method))).collect();
+    let mut files: Vec<_> =
+        files.map(|response| Alternative::of(schemas, response.reply)).collect();
+    if declared.is_empty() {
+        files.push(plain(schemas, method));
+    }
+
     for (status, response) in [
         ("206", merged(schemas, "The requested range", &files)),
         ("304", merged(schemas, "The file has not been modified", &[])),
@@ -168,50 +187,65 @@ fn variants_for<'a>(
     all.iter().filter(|variant| Some(variant.statuses) == narrowest).collect()
 }
 
+/// Describes the errors of a method that have these statuses.
 fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
     let variants = variants_for(schemas, statuses, method);
-    let invalid = schemas.service.invalid_status;
-    match (&variants[..], statuses) {
-        ([], Statuses::Exact(status)) if status == invalid => return shared("BadRequest"),
-        ([], Statuses::Exact(401)) => return shared("Unauthorized"),
-        ([], Statuses::Exact(403)) => {
-            return generic(schemas, &super::security::forbidden(method));
-        }
-        ([], Statuses::Exact(status)) if let Some(text) = idempotency::refusal(method, status) => {
-            return generic(schemas, text);
-        }
-        ([], _) => return shared("Failure"),
-        _ => {}
+    if variants.is_empty() {
+        return undeclared_failure(schemas, statuses, method);
     }
-    // The runtime can send these statuses with a generic problem.
-    let is_shared =
-        RUNTIME_STATUSES.iter().chain([&invalid]).any(|status| statuses.range().contains(status))
-            || statuses.range().any(|status| idempotency::refusal(method, status).is_some());
+
+    let has_runtime_errors = runtime_may_send(schemas, statuses, method);
     let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
     let mut union = Some(any_variant(schemas, &problems));
-    let alternatives = variants.iter().map(|variant| {
+    let mut alternatives = Vec::new();
+    for variant in &variants {
         if !variant.is_problem {
-            return Alternative::of(schemas, &variant.reply);
+            alternatives.push(Alternative::of(schemas, &variant.reply));
+            continue;
         }
-        // The first variant describes the bodies of all.
-        let schema = if is_shared { Some(reference(&variant.schema)) } else { union.take() };
-        let is_described = schema.is_none();
-        let mut alternative = problem(schemas, schema.unwrap_or_else(object));
-        if is_described {
-            alternative.content.clear();
-        }
+        let mut alternative = if has_runtime_errors {
+            problem(schemas, reference(&variant.schema))
+        } else if let Some(union) = union.take() {
+            // The first variant describes the bodies of all. The others add only their headers.
+            problem(schemas, union)
+        } else {
+            Alternative { headers: problem(schemas, object()).headers, content: Vec::new() }
+        };
         alternative.headers.extend(&variant.reply.headers);
-        alternative
-    });
+        alternatives.push(alternative);
+    }
+
+    // With `#[from_problem]`, the runtime's errors take the form of that variant.
     let is_converted = variants.iter().any(|variant| variant.from_problem);
-    let of_runtime = (is_shared && !is_converted).then(|| problem(schemas, schemas.problem()));
-    let all: Vec<_> = alternatives.chain(of_runtime).collect();
-    let response = merged(
-        schemas,
-        &description(statuses, variants.iter().map(|variant| &*variant.docs)),
-        &all,
-    );
+    if has_runtime_errors && !is_converted {
+        alternatives.push(problem(schemas, schemas.problem()));
+    }
+
+    let description = description(statuses, variants.iter().map(|variant| &*variant.docs));
+    let response = merged(schemas, &description, &alternatives);
     if statuses == Statuses::Exact(401) { challenged(response) } else { response }
+}
+
+/// Describes statuses for which a method has no error variant.
+fn undeclared_failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
+    match statuses {
+        Statuses::Exact(status) if status == schemas.service.invalid_status => shared("BadRequest"),
+        Statuses::Exact(401) => shared("Unauthorized"),
+        Statuses::Exact(403) => generic(schemas, &super::security::forbidden(method)),
+        Statuses::Exact(status) if let Some(text) = idempotency::refusal(method, status) => {
+            generic(schemas, text)
+        }
+        _ => shared("Failure"),
+    }
+}
+
+/// Whether the runtime can send one of these statuses with a generic problem.
+fn runtime_may_send(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> bool {
+    statuses.range().any(|status| {
+        RUNTIME_STATUSES.contains(&status)
+            || status == schemas.service.invalid_status
+            || idempotency::refusal(method, status).is_some()
+    })
 }
 
 /// Joins the doc comments of variants. Without any, names the status.

@@ -8,7 +8,7 @@ use crate::model::{LengthUnit, Rule, RuleKind, Type, formats};
 /// Adds a rule's keywords to `node`, or a sentence to `words`.
 pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<String>) {
     match &rule.kind {
-        RuleKind::Length { unit, min, max } => length(*unit, (*min, *max), ty, node, words),
+        RuleKind::Length { unit, min, max } => length(*unit, *min, *max, ty, node, words),
         RuleKind::Range { min, max } => {
             tighten(node, "minimum", min.as_ref());
             tighten(node, "maximum", max.as_ref());
@@ -30,30 +30,36 @@ pub(super) fn apply(rule: &Rule, ty: &Type, node: &mut Node, words: &mut Vec<Str
         }
         // Handled by `Schemas::value`.
         RuleKind::Required => {}
-        RuleKind::Inner(rules) => {
-            let (item, node) = match (ty, node) {
-                (Type::List(item, _), node) => match node.get_mut("items") {
-                    Some(items) => (&**item, items),
-                    None => return,
-                },
-                (other, node) => (other.item(), node),
-            };
-            if node.has("$ref") {
-                let inner = std::mem::replace(node, object());
-                node.set("allOf", Node::list([inner]));
-            }
-            let mut words = Vec::new();
-            rules.iter().for_each(|rule| apply(rule, item, node, &mut words));
-            node.add_paragraph(&words.join(" "));
-        }
+        RuleKind::Inner(rules) => apply_inner(rules, ty, node),
         RuleKind::Other if rule.is_unique() => node.set("uniqueItems", true),
         RuleKind::Other => words.push(sentence(rule)),
     }
 }
 
+/// Applies the rules of `inner(…)` to the items of a list, or else to the schema itself.
+fn apply_inner(rules: &[Rule], ty: &Type, node: &mut Node) {
+    let node = match ty {
+        Type::List(..) => node.get_mut("items"),
+        _ => Some(node),
+    };
+    let Some(node) = node else { return };
+    if node.has("$ref") {
+        let inner = std::mem::replace(node, object());
+        node.set("allOf", Node::list([inner]));
+    }
+
+    let mut words = Vec::new();
+    for rule in rules {
+        apply(rule, ty.item(), node, &mut words);
+    }
+    node.add_paragraph(&words.join(" "));
+}
+
+/// Adds the bounds of a length to `node`, or to `words` if JSON Schema lacks their unit.
 fn length(
     unit: LengthUnit,
-    (min, max): (Option<u64>, Option<u64>),
+    min: Option<u64>,
+    max: Option<u64>,
     ty: &Type,
     node: &mut Node,
     words: &mut Vec<String>,
@@ -82,16 +88,16 @@ fn length(
 /// Sets a bound unless the schema already has a stricter one.
 fn tighten(node: &mut Node, name: &str, bound: Option<&Number>) {
     let Some(bound) = bound else { return };
-    let there = match node.get(name) {
-        Some(Node::Value(serde_json::Value::Number(there))) => there.as_f64(),
+    let current = match node.get(name) {
+        Some(Node::Value(serde_json::Value::Number(current))) => current.as_f64(),
         _ => None,
     };
-    let narrower = match (there, bound.as_f64()) {
-        (Some(there), Some(bound)) if name.starts_with("min") => bound > there,
-        (Some(there), Some(bound)) => bound < there,
+    let is_stricter = match (current, bound.as_f64()) {
+        (Some(current), Some(bound)) if name.starts_with("min") => bound > current,
+        (Some(current), Some(bound)) => bound < current,
         _ => true,
     };
-    if narrower {
+    if is_stricter {
         node.set(name, Node::Value(serde_json::Value::Number(bound.clone())));
     }
 }

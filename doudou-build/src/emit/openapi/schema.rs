@@ -210,8 +210,11 @@ impl Schemas<'_> {
                 let def = self.service.type_def(*id);
                 let TypeKind::Newtype(inner, rules) = &def.kind else { return None };
                 if matches!(inner.ty, Type::String) {
+                    if rules.all.is_empty() {
+                        return None;
+                    }
                     let words = format!("Keys are values of `{}`.", def.name);
-                    return (!rules.all.is_empty()).then(|| (reference(&def.name), words));
+                    return Some((reference(&def.name), words));
                 }
                 self.key_schema(&inner.ty)
             }
@@ -227,11 +230,7 @@ impl Schemas<'_> {
         let node = self.schema(ty);
         if self.is_3_1() {
             return match node.get("type").cloned() {
-                Some(kind) => {
-                    let mut node = node;
-                    node.set("type", Node::list([kind, Node::from("null")]));
-                    node
-                }
+                Some(kind) => node.with("type", Node::list([kind, Node::from("null")])),
                 None if is_any(&node) => node,
                 None => object().with("anyOf", Node::list([node, null(self)])),
             };
@@ -272,9 +271,13 @@ impl Schemas<'_> {
 
     /// Returns the named component schemas of a declared type.
     pub(super) fn type_schemas(self, ty: &TypeDef) -> Vec<(String, Node)> {
-        let about = Metadata { example: ty.example.as_ref(), ..Metadata::default() };
-        let about = Metadata { docs: &ty.docs, deprecated: ty.deprecated, ..about };
-        let mut more = Vec::new();
+        let about = Metadata {
+            docs: &ty.docs,
+            example: ty.example.as_ref(),
+            deprecated: ty.deprecated,
+            ..Metadata::default()
+        };
+        let mut variant_schemas = Vec::new();
         let mut node = match &ty.kind {
             TypeKind::Struct(fields) => self.fields_schema(fields),
             TypeKind::Tuple(fields) => self.tuple(&fields.fields),
@@ -283,14 +286,14 @@ impl Schemas<'_> {
             }
             TypeKind::Enum(item) => {
                 let (node, variants) = self.enum_schemas(item);
-                more = variants;
+                variant_schemas = variants;
                 node
             }
             // Described as response headers and a body instead.
             TypeKind::Reply(_) => return Vec::new(),
         };
         self.describe(&mut node, &about);
-        std::iter::once((ty.name.clone(), node)).chain(more).collect()
+        std::iter::once((ty.name.clone(), node)).chain(variant_schemas).collect()
     }
 
     /// Returns a type's schema with documentation and rules applied.
@@ -323,12 +326,10 @@ impl Schemas<'_> {
     /// Returns the schema of an array of these fields. Tools that ignore their order get `items`.
     fn tuple(self, fields: &[Field]) -> Node {
         let items: Vec<_> = fields.iter().map(|field| self.property(field)).collect();
+        let keyword = if self.is_3_1() { "prefixItems" } else { "x-prefixItems" };
         object()
             .with("type", "array")
-            .with(
-                if self.is_3_1() { "prefixItems" } else { "x-prefixItems" },
-                Node::list(items.clone()),
-            )
+            .with(keyword, Node::list(items.clone()))
             .with("items", super::alternatives::any_of(items.into_iter()))
             .with("minItems", fields.len())
             .with("maxItems", fields.len())
@@ -356,8 +357,8 @@ impl Schemas<'_> {
             None if fields.closed => node.set("additionalProperties", false),
             None => {}
         }
-        if !parts.beside.is_empty() {
-            node.set("allOf", Node::list(parts.beside));
+        if !parts.all_of.is_empty() {
+            node.set("allOf", Node::list(parts.all_of));
         }
         node
     }
@@ -384,12 +385,12 @@ impl Schemas<'_> {
         match ty {
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(inner) => self.collect_fields(inner, parts),
-                _ => parts.beside.push(self.schema(ty)),
+                _ => parts.all_of.push(self.schema(ty)),
             },
             // Serde reads a flattened `Option` that does not match as `None`.
             Type::Option(inner) => {
                 let any = Node::list([self.schema(inner), object().with("type", "object")]);
-                parts.beside.push(object().with("anyOf", any));
+                parts.all_of.push(object().with("anyOf", any));
             }
             Type::Map(_, value) => parts.rest = Some(self.schema(value)),
             _ => parts.rest = Some(Node::from(true)),
@@ -476,6 +477,8 @@ impl Schemas<'_> {
             }
         }
         all.push((self.service.problem_schema().to_owned(), problem_schema()));
+
+        // A name that isn't ASCII can't be a key, so it is kept as the title.
         for (name, schema) in all.iter_mut().filter(|(name, _)| !name.is_ascii()) {
             self.wrap_reference(schema);
             schema.set("title", &*name);
@@ -492,9 +495,9 @@ impl Schemas<'_> {
     /// The schema of a variant of an error: problem details with its code and its fields.
     fn variant_schema(self, variant: &ErrorVariant) -> Node {
         let fields = Fields { fields: variant.fields.clone(), ..Fields::default() };
-        let own =
-            self.object_schema(&fields, vec![("code".to_owned(), self.constant(&variant.code))]);
-        let mut schema = object().with("allOf", Node::list([self.problem(), own]));
+        let code = ("code".to_owned(), self.constant(&variant.code));
+        let members = self.object_schema(&fields, vec![code]);
+        let mut schema = object().with("allOf", Node::list([self.problem(), members]));
         self.describe(&mut schema, &Metadata { docs: &variant.docs, ..Metadata::default() });
         schema
     }
@@ -502,21 +505,24 @@ impl Schemas<'_> {
 
 /// Keeps the schemas that the nodes in `rest` reference, directly or indirectly.
 pub(super) fn referenced(mut all: Vec<(String, Node)>, rest: &[&Node]) -> Node {
-    let numbers: std::collections::HashMap<&str, usize> =
-        all.iter().enumerate().map(|(number, (name, _))| (&**name, number)).collect();
-    let mut referred = vec![false; all.len()];
-    let mut next = rest.to_vec();
-    while let Some(node) = next.pop() {
+    let positions: std::collections::HashMap<&str, usize> =
+        all.iter().enumerate().map(|(position, (name, _))| (&**name, position)).collect();
+    let mut is_referenced = vec![false; all.len()];
+    let mut pending = rest.to_vec();
+    while let Some(node) = pending.pop() {
         node.each_reference(&mut |name| {
-            if let Some(number) = numbers.get(name)
-                && !std::mem::replace(&mut referred[*number], true)
+            if let Some(&position) = positions.get(name)
+                && !is_referenced[position]
             {
-                next.push(&all[*number].1);
+                is_referenced[position] = true;
+                pending.push(&all[position].1);
             }
         });
     }
-    let mut referred = referred.into_iter();
-    all.retain(|_| referred.next().unwrap_or_default());
+
+    // `retain` visits the schemas in order.
+    let mut is_referenced = is_referenced.into_iter();
+    all.retain(|_| is_referenced.next().unwrap_or_default());
     Node::Object(all)
 }
 
@@ -535,7 +541,7 @@ struct ObjectSchema {
     /// The schema of additional properties.
     rest: Option<Node>,
     /// Further schemas that apply through `allOf`.
-    beside: Vec<Node>,
+    all_of: Vec<Node>,
 }
 
 /// Whether a schema allows every value.
@@ -575,11 +581,14 @@ fn integer_schema(Integer { bits, signed, nonzero }: Integer) -> Node {
 
 /// Returns a schema for any of the error variants, discriminated by `code`.
 pub(super) fn any_variant(schemas: Schemas<'_>, variants: &[&ErrorVariant]) -> Node {
-    let [_, _, ..] = variants else {
-        return variants.first().map_or_else(|| schemas.problem(), |one| reference(&one.schema));
-    };
-    let named = variants.iter().map(|variant| (&*variant.code, &*variant.schema));
-    super::enums::one_of("code", named)
+    match variants {
+        [] => schemas.problem(),
+        [only] => reference(&only.schema),
+        _ => {
+            let named = variants.iter().map(|variant| (&*variant.code, &*variant.schema));
+            super::enums::one_of("code", named)
+        }
+    }
 }
 
 /// Returns the schema of problem details (RFC 9457 §3.1).
@@ -592,7 +601,7 @@ fn problem_schema() -> Node {
         .with("maximum", 599)
         .with("description", "The HTTP status");
     let bound = |text: &str| object().with("type", "number").with("description", text);
-    let wrong = object()
+    let error_properties = object()
         .with("pointer", text("The location in the JSON body (RFC 6901)"))
         .with("parameter", text("The parameter"))
         .with("in", text("The location of the parameter"))
@@ -600,13 +609,13 @@ fn problem_schema() -> Node {
         .with("min", bound("The lower bound that the value or its length is below"))
         .with("max", bound("The upper bound that the value or its length is above"))
         .with("detail", text("A description of the error"));
-    let wrong = object()
+    let error = object()
         .with("type", "object")
-        .with("properties", wrong)
+        .with("properties", error_properties)
         .with("required", Node::list([Node::from("detail")]));
     let errors = object()
         .with("type", "array")
-        .with("items", wrong)
+        .with("items", error)
         .with("description", "The errors found in the request");
     let properties = object()
         .with(

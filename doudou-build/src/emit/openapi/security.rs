@@ -19,7 +19,7 @@ pub(super) fn schemes(methods: &[&Method]) -> Option<Node> {
         let text = "A JSON Web Token from a service in `x-callers`, for the audience `x-audience`";
         described.push((SERVICE.to_owned(), describe_scheme(&header).with("description", text)));
     }
-    (!described.is_empty()).then_some(Node::Object(described))
+    if described.is_empty() { None } else { Some(Node::Object(described)) }
 }
 
 fn name(scheme: &Scheme) -> String {
@@ -55,15 +55,24 @@ fn describe_scheme(scheme: &Scheme) -> Node {
 
 /// Adds the accepted schemes, the callers, the roles and the scopes to an operation.
 pub(super) fn describe(service: &str, method: &Method, operation: &mut Node) {
-    let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));
-    let any = any.chain((method.anonymous || method.security.is_empty()).then(object));
+    // A request must meet one of the requirements. An empty one needs no authentication.
+    let mut requirements = Vec::new();
+    for scheme in &method.security {
+        requirements.push(object().with(&name(scheme), Node::list([])));
+    }
+    if method.anonymous || method.security.is_empty() {
+        requirements.push(object());
+    }
+
     if !method.callers.is_empty() {
-        operation
-            .set("security", Node::list(any.map(|needed| needed.with(SERVICE, Node::list([])))));
+        for requirement in &mut requirements {
+            requirement.set(SERVICE, Node::list([]));
+        }
+        operation.set("security", Node::List(requirements));
         operation.set("x-callers", Node::list(method.callers.iter().map(Node::from)));
         operation.set("x-audience", format!("call:{service}"));
     } else if !method.security.is_empty() {
-        operation.set("security", Node::list(any));
+        operation.set("security", Node::List(requirements));
     }
     if !method.roles.is_empty() {
         operation.set("x-roles", Node::list(method.roles.iter().map(Node::from)));
@@ -76,13 +85,15 @@ pub(super) fn describe(service: &str, method: &Method, operation: &mut Node) {
 
 /// Describes the 403 of a method.
 pub(super) fn forbidden(method: &Method) -> String {
-    let roles =
-        (!method.roles.is_empty()).then(|| format!("the role {}", method.roles.join(" or ")));
-    let scopes = method.scopes.iter().map(|scope| format!("the scope {scope}"));
-    let callers =
-        (!method.callers.is_empty()).then(|| format!("the key of {}", method.callers.join(" or ")));
-    format!(
-        "The caller needs {}",
-        roles.into_iter().chain(scopes).chain(callers).collect::<Vec<_>>().join(" and ")
-    )
+    let mut needs = Vec::new();
+    if !method.roles.is_empty() {
+        needs.push(format!("the role {}", method.roles.join(" or ")));
+    }
+    for scope in &method.scopes {
+        needs.push(format!("the scope {scope}"));
+    }
+    if !method.callers.is_empty() {
+        needs.push(format!("the key of {}", method.callers.join(" or ")));
+    }
+    format!("The caller needs {}", needs.join(" and "))
 }

@@ -100,18 +100,18 @@ impl<'a> Definitions<'a> {
     pub(crate) fn arguments(&self, service: &Service, method: &Method) -> String {
         let arguments = method.arguments(service);
         let mut properties = object();
-        for argument in arguments.iter().filter(|own| service.check_inlining(own.ty).is_ok()) {
-            let mut schema = self.inputs.inlined(self.argument(argument).0, &mut Vec::new());
-            each_subschema(&mut schema, &mut |part| {
-                if let Node::Object(members) = part {
-                    members.retain(|(keyword, _)| CHECKED.contains(&&**keyword));
+        for argument in &arguments {
+            if service.check_inlining(argument.ty).is_err() {
+                continue;
+            }
+            let mut schema = self.inputs.inlined(self.argument_schema(argument), &mut Vec::new());
+            keep_checked_keywords(&mut schema);
+
+            for alias in argument.field.iter().flat_map(|field| &field.aliases) {
+                let is_taken = arguments.iter().any(|other| other.tool_name() == alias.as_str());
+                if !is_taken {
+                    properties.set(alias, schema.clone().with("x-name", argument.name));
                 }
-            });
-            let aliases = argument.field.iter().flat_map(|field| &field.aliases);
-            for alias in
-                aliases.filter(|alias| arguments.iter().all(|own| own.tool_name() != *alias))
-            {
-                properties.set(alias, schema.clone().with("x-name", argument.name));
             }
             properties.set(argument.tool_name(), schema.with("x-name", argument.name));
         }
@@ -127,24 +127,25 @@ impl<'a> Definitions<'a> {
             if self.service.check_inlining(argument.ty).is_err() {
                 continue;
             }
-            let (mut schema, is_needed) = self.argument(&argument);
+            let mut schema = self.argument_schema(&argument);
             if argument.needs_items() && !schema.has("minItems") {
                 schema.set("minItems", 1);
             }
             properties.set(argument.tool_name(), self.inputs.inlined(schema, &mut Vec::new()));
-            required.extend(is_needed.then(|| argument.tool_name().into()));
+            if is_argument_required(&argument) {
+                required.push(argument.tool_name().into());
+            }
         }
         record(properties, required).with("additionalProperties", false)
     }
 
-    /// Returns the schema of an argument, and whether it is required.
-    fn argument(&self, &Argument { ty, param, field, .. }: &Argument<'_>) -> (Node, bool) {
+    fn argument_schema(&self, &Argument { ty, param, field, .. }: &Argument<'_>) -> Node {
         let schemas = schemas(self.service);
         if let Some(field) = field {
             let mut field = field.clone();
             field.aliases.clear();
             field.ty.never_null = true;
-            return (schemas.property(&field), field.required && is_required(ty, &field.rules));
+            return schemas.property(&field);
         }
         let about = Metadata {
             docs: &param.docs,
@@ -154,9 +155,7 @@ impl<'a> Definitions<'a> {
             deprecated: param.deprecated,
             ..Metadata::default()
         };
-        let is_needed = param.is_whole_body() && !param.is_optional_body()
-            || param.default.is_none() && is_required(ty, &param.rules);
-        (text_schema(schemas, ty, &about), is_needed)
+        text_schema(schemas, ty, &about)
     }
 
     fn output(&self, method: &Method) -> Option<Node> {
@@ -171,45 +170,66 @@ impl<'a> Definitions<'a> {
     }
 }
 
+fn is_argument_required(&Argument { ty, param, field, .. }: &Argument<'_>) -> bool {
+    if let Some(field) = field {
+        return field.required && is_required(ty, &field.rules);
+    }
+    let is_required_body = param.is_whole_body() && !param.is_optional_body();
+    is_required_body || param.default.is_none() && is_required(ty, &param.rules)
+}
+
+/// Removes all keywords but the [`CHECKED`] ones from a schema and its subschemas.
+fn keep_checked_keywords(schema: &mut Node) {
+    each_subschema(schema, &mut |part| {
+        if let Node::Object(members) = part {
+            members.retain(|(keyword, _)| CHECKED.contains(&&**keyword));
+        }
+    });
+}
+
 /// Returns a service in which each alias is a field or a variant of its own.
 pub(crate) fn with_aliases(service: &Service) -> Service {
-    let add_fields = |Fields { fields, .. }: &mut Fields| {
-        let mut aliased = Vec::new();
-        for field in fields.iter_mut().filter(|field| !field.aliases.is_empty()) {
-            field.required = false;
-            aliased.extend(
-                field.aliases.iter().map(|alias| Field { wire: alias.clone(), ..field.clone() }),
-            );
-        }
-        fields.extend(aliased);
-    };
     let mut service = service.clone();
     for ty in &mut service.types {
         match &mut ty.kind {
-            TypeKind::Struct(fields) => add_fields(fields),
-            TypeKind::Enum(item) if item.repr.is_none() => {
-                let mut variants = Vec::new();
-                for mut variant in std::mem::take(&mut item.variants) {
-                    if let Data::Fields(fields) = &mut variant.data {
-                        add_fields(fields);
-                    }
-                    variants.extend(variant.aliases.iter().zip(1..).map(|(alias, number)| {
-                        Variant {
-                            wire: alias.clone(),
-                            schema: format!("{}-{number}", variant.schema),
-                            ..variant.clone()
-                        }
-                    }));
-                    variants.push(variant);
-                }
-                *item = Enum::new(item.tagging.clone(), variants, item.closed, None);
-            }
+            TypeKind::Struct(fields) => add_alias_fields(fields),
+            TypeKind::Enum(item) if item.repr.is_none() => add_alias_variants(item),
             _ => {}
         }
     }
     service
 }
 
+/// Appends a copy of a field for each of its aliases. A value may use any one of the names, so none
+/// of them is required.
+fn add_alias_fields(Fields { fields, .. }: &mut Fields) {
+    let mut copies = Vec::new();
+    for field in fields.iter_mut().filter(|field| !field.aliases.is_empty()) {
+        field.required = false;
+        for alias in &field.aliases {
+            copies.push(Field { wire: alias.clone(), ..field.clone() });
+        }
+    }
+    fields.extend(copies);
+}
+
+/// Puts a copy of a variant before it for each of its aliases, and adds the aliases of its fields.
+fn add_alias_variants(item: &mut Enum) {
+    let mut variants = Vec::new();
+    for mut variant in std::mem::take(&mut item.variants) {
+        if let Data::Fields(fields) = &mut variant.data {
+            add_alias_fields(fields);
+        }
+        for (alias, number) in variant.aliases.iter().zip(1..) {
+            let schema = format!("{}-{number}", variant.schema);
+            variants.push(Variant { wire: alias.clone(), schema, ..variant.clone() });
+        }
+        variants.push(variant);
+    }
+    *item = Enum::new(item.tagging.clone(), variants, item.closed, None);
+}
+
+/// Returns the schema of an object with these properties.
 fn record(properties: Node, required: Vec<Node>) -> Node {
     let schema = object().with("type", "object").with("properties", properties);
     if required.is_empty() { schema } else { schema.with("required", Node::List(required)) }
@@ -250,8 +270,8 @@ impl Inliner {
         }
     }
 
-    /// Replaces references by their targets. One that an extern schema makes to an unknown or an
-    /// `enclosing` type allows any value.
+    /// Replaces references by their targets. An extern schema may refer to an unknown type, or to
+    /// one of the `enclosing` types that are being inlined. Such a reference allows any value.
     fn inlined(&self, mut root: Node, enclosing: &mut Vec<String>) -> Node {
         each_subschema(&mut root, &mut |schema| {
             self.simplify(schema);
@@ -260,7 +280,9 @@ impl Inliner {
             }
             let name = schema.target().unwrap_or_default().to_owned();
             schema.extract("$ref");
-            if let Some(target) = self.named.get(&name).filter(|_| !enclosing.contains(&name)) {
+            if let Some(target) = self.named.get(&name)
+                && !enclosing.contains(&name)
+            {
                 enclosing.push(name);
                 let mut target = self.inlined(target.clone(), enclosing);
                 enclosing.pop();

@@ -20,11 +20,14 @@ pub(in crate::emit) fn push_send(
         push_value(service, output, only, code);
         return code.push("})");
     }
+
+    // `variant` returns the index of a row in the table of `push_expected`.
     code.push("match answer.variant()? {");
-    let mut rows = (0_usize..).map(|row| row.to_string());
+    let mut all_rows = (0_usize..).map(|row| row.to_string());
     for (index, response) in responses.iter().enumerate() {
-        let own: Vec<_> = rows.by_ref().take(row_types(response.reply).len()).collect();
-        let pattern = if index + 1 == responses.len() { "_".to_owned() } else { own.join(" | ") };
+        let rows: Vec<_> = all_rows.by_ref().take(row_types(response.reply).len()).collect();
+        let is_last = index + 1 == responses.len();
+        let pattern = if is_last { "_".to_owned() } else { rows.join(" | ") };
         lines!(code, "{pattern} => {{");
         push_value(service, output, *response, code);
         code.push("}");
@@ -32,6 +35,7 @@ pub(in crate::emit) fn push_send(
     code.push("}\n})");
 }
 
+/// Emits the statements that build the struct or variant of one response from `answer`.
 fn push_value(service: &Service, output: &TypeRef, response: Response<'_>, code: &mut Code) {
     let reply = response.reply;
     if reply.body.is_none() {
@@ -46,8 +50,13 @@ fn push_value(service: &Service, output: &TypeRef, response: Response<'_>, code:
     }
     if let Some(body) = &reply.body {
         // The call has the shape of a struct's body, but not those of several variants.
-        let shape = response.variant.and_then(|_| shapes::of(service, &body.ty.ty));
-        let limit = shape.map(|shape| format!(".limit_work({shape})")).unwrap_or_default();
+        let limit = if response.variant.is_some()
+            && let Some(shape) = shapes::of(service, &body.ty.ty)
+        {
+            format!(".limit_work({shape})")
+        } else {
+            String::new()
+        };
         let read = match reply.format {
             BodyFormat::Json | BodyFormat::None => "json()?",
             BodyFormat::Text => "text()?",
@@ -65,42 +74,24 @@ fn row_types(reply: &Reply) -> Vec<String> {
     if reply.body.is_some() { reply.media_types() } else { vec![String::new()] }
 }
 
+/// A response that the client expects, with one of its media types.
+struct Row {
+    statuses: Statuses,
+    /// Empty for a response without a body.
+    media_type: String,
+    format: BodyFormat,
+}
+
 /// Emits the table of a method's responses, unless the defaults of its `send` function fit.
 pub(in crate::emit) fn push_expected(service: &Service, method: &Method, code: &mut Code) {
-    let responses = method.responses(service);
-    let mut rows = Vec::new();
-    for response in responses.iter().filter(|response| !response.is_basic()) {
-        // As with a plain result, any success is accepted if there is nothing to choose.
-        let is_any = response.variant.is_none() && method.status < 300;
-        let statuses = if is_any { Statuses::Class(2) } else { response.statuses };
-        rows.extend(
-            row_types(response.reply)
-                .into_iter()
-                .map(|media_type| (statuses, media_type, response.reply.format)),
-        );
-    }
-    if responses.is_empty() && method.status >= 300 {
-        let format =
-            method.output.as_ref().map_or(BodyFormat::None, |output| BodyFormat::of(&output.ty));
-        rows.push((Statuses::Exact(method.status), format.media_type().to_owned(), format));
-    }
+    let rows = expected_rows(service, method);
     if rows.is_empty() {
         return;
     }
-    let mut accepted = Vec::new();
-    for (_, media_type, _) in &rows {
-        if !media_type.is_empty() && !accepted.contains(&&**media_type) {
-            accepted.push(&**media_type);
-        }
-    }
-    let accept = match accepted[..] {
-        [] => "\"*/*\"".to_owned(),
-        [only] => format!("{only:?}"),
-        // Separate literals can be wrapped. Media types need no escapes.
-        _ => format!("::core::concat!(\"{}\")", accepted.join(", \", \"")),
-    };
+
+    let accept = accept_header(&rows);
     lines!(code, ".expecting(&::doudou_rt::client::Expected {{\naccept: {accept},\nvariants: &[");
-    for (statuses, media_type, format) in &rows {
+    for Row { statuses, media_type, format } in &rows {
         lines!(
             code,
             "::doudou_rt::client::Variant {{ statuses: {:?}, media_type: {media_type:?}, streamed: {} }},",
@@ -109,6 +100,45 @@ pub(in crate::emit) fn push_expected(service: &Service, method: &Method, code: &
         );
     }
     code.push("],\n})");
+}
+
+/// Returns the rows of the table of [`push_expected`]; none if the method needs no table.
+fn expected_rows(service: &Service, method: &Method) -> Vec<Row> {
+    let responses = method.responses(service);
+    let mut rows = Vec::new();
+    for response in responses.iter().filter(|response| !response.is_basic()) {
+        // As with a plain result, any success is accepted if there is nothing to choose.
+        let takes_any_success = response.variant.is_none() && method.status < 300;
+        let statuses = if takes_any_success { Statuses::Class(2) } else { response.statuses };
+        for media_type in row_types(response.reply) {
+            rows.push(Row { statuses, media_type, format: response.reply.format });
+        }
+    }
+
+    if responses.is_empty() && method.status >= 300 {
+        let format =
+            method.output.as_ref().map_or(BodyFormat::None, |output| BodyFormat::of(&output.ty));
+        let media_type = format.media_type().to_owned();
+        rows.push(Row { statuses: Statuses::Exact(method.status), media_type, format });
+    }
+    rows
+}
+
+/// Returns the expression for the header `accept`, which lists each media type of the rows once.
+fn accept_header(rows: &[Row]) -> String {
+    let mut accepted: Vec<&str> = Vec::new();
+    for row in rows {
+        let media_type = row.media_type.as_str();
+        if !media_type.is_empty() && !accepted.contains(&media_type) {
+            accepted.push(media_type);
+        }
+    }
+    match accepted[..] {
+        [] => "\"*/*\"".to_owned(),
+        [only] => format!("{only:?}"),
+        // Separate literals can be wrapped. Media types need no escapes.
+        _ => format!("::core::concat!(\"{}\")", accepted.join(", \", \"")),
+    }
 }
 
 /// Emits the fields of a struct expression that decodes the error response in `problem`.

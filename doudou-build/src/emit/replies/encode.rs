@@ -21,6 +21,7 @@ pub(in crate::emit) enum Access {
 pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &mut Code) {
     let responses = method.responses(service);
     let (Some(first), Some(output)) = (responses.first(), &method.output) else { return };
+
     let name = &method.name;
     let mut params = format!("reply: {}", output.rust);
     if method.may_send(service, BodyFormat::Download) {
@@ -33,12 +34,14 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
     if has_rpc {
         params += ", rpc: ::doudou_rt::grpc::Call";
     }
+
     lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
     push_deprecation(service, method, code);
     lines!(
         code,
         "fn encode_{name}({params}) -> ::core::result::Result<::doudou_rt::Response, {CODEC}::Rejection> {{"
     );
+
     if first.variant.is_none() {
         push_response(*first, Access::Struct, has_rpc, code);
         return code.push("}");
@@ -56,15 +59,22 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
 
 /// Returns the field patterns of a variant. Fixed variable names can't shadow generated ones.
 pub(in crate::emit) fn bindings(reply: &Reply) -> Vec<String> {
-    let bind = |field: &str, variable: &str| {
-        if field == variable { field.to_owned() } else { format!("{field}: {variable}") }
-    };
-    let headers = reply.headers.iter().enumerate();
-    let status = reply.status_field.iter().map(|field| bind(field, "status"));
-    status
-        .chain(headers.map(|(index, header)| bind(&header.ident, &format!("header_{index}"))))
-        .chain(reply.body.iter().map(|body| bind(&body.ident, "body")))
-        .collect()
+    let mut patterns = Vec::new();
+    if let Some(field) = &reply.status_field {
+        patterns.push(binding(field, "status"));
+    }
+    for (index, header) in reply.headers.iter().enumerate() {
+        patterns.push(binding(&header.ident, &format!("header_{index}")));
+    }
+    if let Some(body) = &reply.body {
+        patterns.push(binding(&body.ident, "body"));
+    }
+    patterns
+}
+
+/// Returns the pattern that binds a field to a variable.
+fn binding(field: &str, variable: &str) -> String {
+    if field == variable { field.to_owned() } else { format!("{field}: {variable}") }
 }
 
 /// Emits statements that evaluate to the `Result` of a response. With `has_rpc`, the variable `rpc`
@@ -101,6 +111,7 @@ pub(in crate::emit) fn push_reply(
     };
     let (borrow, clone) = if access == Access::Borrowed { ("", ".clone()") } else { ("&", "") };
     let body = reply.body.as_ref().map(|body| value(&body.ident, "body")).unwrap_or_default();
+
     let mut content_type = content_type(reply);
     let call = match reply.format {
         BodyFormat::None => format!("{CODEC}::empty({status})"),
@@ -109,18 +120,19 @@ pub(in crate::emit) fn push_reply(
         BodyFormat::Json => format!("{CODEC}::reply({status}, {borrow}{body})"),
         BodyFormat::Text | BodyFormat::Bytes => format!("{CODEC}::raw({status}, {body}{clone})"),
         BodyFormat::Events => format!("subscriber.events({status}, {body})"),
+        // The declared type is only a default for the file's own, so it isn't set again below.
         BodyFormat::Download => {
-            let default =
-                content_type.take().map(|media_type| format!(".or_content_type({media_type:?})"));
-            format!(
-                "{CODEC}::download(method, request, {status}, {body}{})",
-                default.unwrap_or_default()
-            )
+            let default = match content_type.take() {
+                Some(media_type) => format!(".or_content_type({media_type:?})"),
+                None => String::new(),
+            };
+            format!("{CODEC}::download(method, request, {status}, {body}{default})")
         }
     };
     if content_type.is_none() && reply.headers.is_empty() {
         return code.push(&call);
     }
+
     lines!(code, "let mut response = {call}?;");
     if let Some(content_type) = content_type {
         lines!(code, "{CODEC}::set_content_type(&mut response, {content_type:?});");
@@ -141,7 +153,12 @@ fn content_type(reply: &Reply) -> Option<String> {
         .iter()
         .map(|media_type| media_type.trim())
         .find(|media_type| !media_type.contains("/*"));
-    let media_type = declared.or(is_raw.then(|| reply.format.media_type()))?;
+    let media_type = match declared {
+        Some(declared) => declared,
+        None if is_raw => reply.format.media_type(),
+        None => return None,
+    };
+
     let lower = media_type.to_ascii_lowercase();
     let needs_charset = reply.format == BodyFormat::Text
         && lower.starts_with("text/")

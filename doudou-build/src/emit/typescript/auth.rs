@@ -21,32 +21,32 @@ impl Emitter<'_> {
     }
 
     pub(super) fn auth_options(&self) -> String {
-        let members = self.schemes().into_iter().map(|(scheme, option)| {
-            let docs = match location(scheme) {
-                (_, _, Some(prefix)) => format!("Sent as `Authorization: {prefix} …`."),
-                (place, name, None) => format!("Sent in the {place} `{name}`."),
+        let mut members = Vec::new();
+        for (scheme, option) in self.schemes() {
+            let Location { place, name, prefix } = location(scheme);
+            let docs = match prefix {
+                Some(prefix) => format!("Sent as `Authorization: {prefix} …`."),
+                None => format!("Sent in the {place} `{name}`."),
             };
-            let ty = match scheme {
+            let credential = match scheme {
                 Scheme::Basic => "{ user: string; password: string }",
                 _ => "string",
             };
-            member(
-                &Docs::of(&docs),
-                &option,
-                false,
-                &format!("{}<{ty}>", self.import("AuthSource")),
-            )
-        });
+            let ty = format!("{}<{credential}>", self.import("AuthSource"));
+            members.push(member(&Docs::of(&docs), &option, false, &ty));
+        }
         Docs::of("Credentials. A call sends the first one that its method accepts.")
-            .on(&syntax::interface("AuthOptions", &members.collect::<Vec<_>>()))
+            .on(&syntax::interface("AuthOptions", &members))
     }
 
     /// Returns the table from which the runtime reads the location of each credential.
     pub(super) fn auth_schemes(&self) -> String {
         let rows = self.schemes().into_iter().map(|(scheme, option)| {
-            let (place, name, prefix) = location(scheme);
+            let Location { place, name, prefix } = location(scheme);
             let mut row = vec![format!("in: {}", string(place)), format!("name: {}", string(name))];
-            row.extend(prefix.map(|prefix| format!("prefix: {}", string(&format!("{prefix} ")))));
+            if let Some(prefix) = prefix {
+                row.push(format!("prefix: {}", string(&format!("{prefix} "))));
+            }
             format!("{}: {}", key(&option), syntax::object(&row))
         });
         format!(
@@ -56,13 +56,21 @@ impl Emitter<'_> {
     }
 }
 
-/// Returns the location and name of a credential, and the word before it.
-fn location(scheme: &Scheme) -> (&str, &str, Option<&str>) {
-    let authorization = |prefix| ("header", "authorization", Some(prefix));
-    match scheme {
-        Scheme::Basic => authorization("Basic"),
-        Scheme::Bearer => authorization("Bearer"),
-        Scheme::Token { prefix } => authorization(prefix),
-        Scheme::ApiKey { place, name } => (place, name, None),
-    }
+/// The position of a credential in a request.
+struct Location<'a> {
+    /// `header`, `query` or `cookie`.
+    place: &'a str,
+    name: &'a str,
+    /// The word before the credential, such as `Bearer`.
+    prefix: Option<&'a str>,
+}
+
+fn location(scheme: &Scheme) -> Location<'_> {
+    let prefix = match scheme {
+        Scheme::Basic => "Basic",
+        Scheme::Bearer => "Bearer",
+        Scheme::Token { prefix } => prefix.as_str(),
+        Scheme::ApiKey { place, name } => return Location { place, name, prefix: None },
+    };
+    Location { place: "header", name: "authorization", prefix: Some(prefix) }
 }

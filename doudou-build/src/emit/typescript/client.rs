@@ -17,8 +17,7 @@ pub(super) fn whole(name: &str, groups: &[Group]) -> String {
     let mut members = Vec::new();
     let mut statements = Vec::new();
     for group in groups {
-        let start = group.name.chars().take(1).flat_map(char::to_lowercase);
-        let member = names.add(&start.chain(group.name.chars().skip(1)).collect::<String>());
+        let member = names.add(&lowercase_first(&group.name));
         let class = class(group);
         members.push(Docs::of(&group.docs).on(&format!("readonly {}: {class};", key(&member))));
         statements.push(format!("{} = new {class}(options)", access("this", &member)));
@@ -27,6 +26,11 @@ pub(super) fn whole(name: &str, groups: &[Group]) -> String {
     members.push(format!("\nconstructor(options: ClientOptions = {{}}) {{{statements}}}"));
     Docs::of("All services at their one address. `baseUrl` is that address, without a root path.")
         .on(&format!("export class {name} {{\n{}\n}}", indent(&members.join("\n"))))
+}
+
+fn lowercase_first(name: &str) -> String {
+    let first = name.chars().take(1).flat_map(char::to_lowercase);
+    first.chain(name.chars().skip(1)).collect()
 }
 
 impl Emitter<'_> {
@@ -46,37 +50,28 @@ impl Emitter<'_> {
         Docs::of(&group.docs).on(&format!("export class {name} {{\n{body}\n}}"))
     }
 
+    /// Returns a method of the class. `schemes` has the name of each scheme's option.
     fn method(&self, name: &str, method: &Method, schemes: &BTreeMap<&Scheme, String>) -> String {
         let arguments = Arguments::of(self, method);
-        let error = self.error_of(method);
-        let mut operation = vec![format!("method: {}", string(method.verb.as_str()))];
-        operation.extend(arguments.properties());
-        if !method.security.is_empty() {
-            let option = |scheme| schemes.get(scheme);
-            let options = strings(method.security.iter().filter_map(option));
-            operation.push(format!("security: [{options}]"));
-        }
-        operation.extend(method.timeout().map(|millis| format!("timeout: {millis}")));
-        operation.extend(error.map(|error| format!("errors: casesOf{error}")));
-        let is_idempotent = !matches!(method.verb, Verb::Post | Verb::Patch);
-        if method.may_send(self.service, BodyFormat::Events) {
-            operation.push(format!("idempotent: {}", method.idempotent().unwrap_or(is_idempotent)));
-        }
-
-        let mut function = "subscribe";
+        let mut operation = self.request_properties(method, &arguments, schemes);
         let mut result = self.result_type(method);
-        if !method.output.as_ref().is_some_and(|output| matches!(output.ty, Type::Events(_))) {
+        let is_stream =
+            method.output.as_ref().is_some_and(|output| matches!(output.ty, Type::Events(_)));
+        if !is_stream {
             operation.extend(self.result_properties(method));
-            let error = error.map(|error| format!(", {error}")).unwrap_or_default();
-            function = "send";
-            result = format!("ApiCall<{result}{error}>");
+            result = match self.error_of(method) {
+                Some(error) => format!("ApiCall<{result}, {error}>"),
+                None => format!("ApiCall<{result}>"),
+            };
         }
 
-        let mut options = "CallOptions";
-        if method.idempotency_key.is_some() {
-            function = "sendKeyed";
-            options = self.import("KeyedCallOptions");
-        }
+        let (function, options) = if method.idempotency_key.is_some() {
+            ("sendKeyed", self.import("KeyedCallOptions"))
+        } else if is_stream {
+            ("subscribe", "CallOptions")
+        } else {
+            ("send", "CallOptions")
+        };
 
         let mut parameters: Vec<_> = arguments.parameter().into_iter().collect();
         parameters.push(format!("options?: {options}"));
@@ -84,6 +79,7 @@ impl Emitter<'_> {
         if signature.len() > SIGNATURE || signature.contains('\n') {
             signature = format!("{name}({}): {result}", lines(&parameters, ","));
         }
+
         let function = self.import(function);
         let operation = lines(&operation, ",");
         let client = self.client_options(method);
@@ -93,5 +89,33 @@ impl Emitter<'_> {
             .text(&format!("`{} {}`", method.verb.as_str(), method.path))
             .deprecated(method.deprecated)
             .on(&format!("{signature} {{\n{}\n}}", indent(&body)))
+    }
+
+    /// Returns the properties of a method's operation, except those that decode its result.
+    fn request_properties(
+        &self,
+        method: &Method,
+        arguments: &Arguments<'_>,
+        schemes: &BTreeMap<&Scheme, String>,
+    ) -> Vec<String> {
+        let mut properties = vec![format!("method: {}", string(method.verb.as_str()))];
+        properties.extend(arguments.properties());
+        if !method.security.is_empty() {
+            let option = |scheme| schemes.get(scheme);
+            let options = strings(method.security.iter().filter_map(option));
+            properties.push(format!("security: [{options}]"));
+        }
+        if let Some(millis) = method.timeout() {
+            properties.push(format!("timeout: {millis}"));
+        }
+        if let Some(error) = self.error_of(method) {
+            properties.push(format!("errors: casesOf{error}"));
+        }
+        if method.may_send(self.service, BodyFormat::Events) {
+            let is_verb_idempotent = !matches!(method.verb, Verb::Post | Verb::Patch);
+            let is_idempotent = method.idempotent().unwrap_or(is_verb_idempotent);
+            properties.push(format!("idempotent: {is_idempotent}"));
+        }
+        properties
     }
 }

@@ -20,10 +20,10 @@ impl Emitter<'_> {
     }
 
     fn envelope_name(&self, error: Option<usize>) -> String {
-        error.map_or_else(
-            || "plainEnvelope".to_owned(),
-            |error| format!("envelopeOf{}", self.names.errors[error]),
-        )
+        match error {
+            Some(error) => format!("envelopeOf{}", self.names.errors[error]),
+            None => "plainEnvelope".to_owned(),
+        }
     }
 
     /// Returns a constant for each error enum of the methods with an envelope.
@@ -39,9 +39,12 @@ impl Emitter<'_> {
         for default in &envelope.defaults {
             let Some(code) = &default.code else { continue };
             let mut members = vec![format!("code: {code}")];
-            members.extend(default.status.map(|status| format!("status: {status}")));
+            if let Some(status) = default.status {
+                members.push(format!("status: {status}"));
+            }
             defaults.push(object(&members));
         }
+
         let mut variants = Vec::new();
         for variant in error.iter().flat_map(|error| &self.service.errors[*error].variants) {
             let Some(code) = &variant.envelope_code else { continue };
@@ -50,9 +53,11 @@ impl Emitter<'_> {
             variants
                 .push(format!("{{ name: {name}, code: {code}, first: {first}, last: {last} }}"));
         }
+
         let mut members = vec![format!("code: {}", string(&envelope.code_key))];
-        members
-            .extend(envelope.message_key.as_ref().map(|key| format!("message: {}", string(key))));
+        if let Some(key) = &envelope.message_key {
+            members.push(format!("message: {}", string(key)));
+        }
         members.extend([
             format!("data: {}", string(&envelope.data_key)),
             format!("success: {}", envelope.success_code),

@@ -25,7 +25,9 @@ fn of_schema(schema: &Value) -> String {
     if alternatives.is_empty() {
         return "unknown".to_owned();
     }
-    alternatives.extend((schema["nullable"] == true).then(|| "null".to_owned()));
+    if schema["nullable"] == true {
+        alternatives.push("null".to_owned());
+    }
     alternatives.dedup();
     alternatives.join(" | ")
 }

@@ -33,47 +33,52 @@ pub(super) struct Names {
 
 impl Names {
     pub(super) fn of(service: &Service, groups: &[Group], whole: Option<&str>) -> Self {
-        let prefix = if whole.is_some() { "Public".to_owned() } else { capitalized(&service.name) };
         let classes: Vec<_> = groups.iter().map(class).collect();
-        let classes = classes.iter().map(String::as_str).chain(whole);
-        let of_envelope = service.envelope.as_ref().map(|_| "ApiEnvelope");
-        let reserved: BTreeSet<_> = RESERVED.split(' ').chain(of_envelope).chain(classes).collect();
-        let wanted = service.types.iter().map(|definition| &*definition.name);
-        let wanted: Vec<_> =
-            wanted.chain(service.errors.iter().map(|error| &*error.name)).collect();
+        let mut reserved: BTreeSet<&str> = RESERVED.split(' ').collect();
+        if service.envelope.is_some() {
+            reserved.insert("ApiEnvelope");
+        }
+        reserved.extend(classes.iter().map(String::as_str));
+        reserved.extend(whole);
+
+        // The types come first, and then the error enums.
+        let mut wanted: Vec<&str> = service.types.iter().map(|def| &*def.name).collect();
+        wanted.extend(service.errors.iter().map(|error| &*error.name));
+
         // A changed name must not displace a name that can stay.
-        let mut taken = reserved.iter().chain(&wanted).map(|name| (*name).to_owned()).collect();
+        let mut taken: BTreeSet<String> =
+            reserved.iter().chain(&wanted).map(|name| (*name).to_owned()).collect();
+        let prefix = if whole.is_some() { "Public".to_owned() } else { capitalized(&service.name) };
         let mut kept = BTreeSet::new();
-        let mut types: Vec<_> = wanted
-            .iter()
-            .map(|name| match capitalized(name) {
-                upper if reserved.contains(&*upper) => {
-                    unique(&format!("{prefix}{upper}"), &mut taken)
-                }
-                upper if upper == *name && kept.insert(name) => upper,
-                upper => unique(&upper, &mut taken),
-            })
-            .collect();
+        let mut types = Vec::new();
+        for name in wanted {
+            let upper = capitalized(name);
+            if reserved.contains(&*upper) {
+                types.push(unique(&format!("{prefix}{upper}"), &mut taken));
+            } else if upper == name && kept.insert(name) {
+                types.push(upper);
+            } else {
+                types.push(unique(&upper, &mut taken));
+            }
+        }
         let errors = types.split_off(service.types.len());
 
-        let params = service.methods.iter().flat_map(|method| &method.params);
-        let in_requests = reachable(params.map(|param| &param.ty.ty), &service.types);
-        let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
-        let variants = service.errors.iter().flat_map(|error| &error.variants);
-        let members = variants.flat_map(|variant| variant.all_fields().map(|field| &field.ty));
-        let roots = outputs.chain(members).chain(&service.error_format);
-        let in_responses = reachable(roots.map(|root| &root.ty), &service.types);
-        let inputs = asymmetric(&service.types)
-            .into_iter()
-            .filter(|id| in_requests.contains(id) && in_responses.contains(id))
-            .map(|id| (id, unique(&format!("{}Input", types[id.0]), &mut taken)))
-            .collect();
+        let in_requests = request_types(service);
+        let in_responses = response_types(service);
+        let mut inputs = HashMap::new();
+        for id in asymmetric(&service.types) {
+            if in_requests.contains(&id) && in_responses.contains(&id) {
+                inputs.insert(id, unique(&format!("{}Input", types[id.0]), &mut taken));
+            }
+        }
         Self { errors, types, inputs, in_responses }
     }
 
     pub(super) fn of_type(&self, id: TypeId, direction: Direction) -> &str {
-        let input = self.inputs.get(&id).filter(|_| direction == Direction::Request);
-        input.unwrap_or(&self.types[id.0])
+        match self.inputs.get(&id) {
+            Some(input) if direction == Direction::Request => input,
+            _ => &self.types[id.0],
+        }
     }
 
     /// Returns the directions for which a type is declared.
@@ -84,6 +89,21 @@ impl Names {
             (false, _) => &[Direction::Request],
         }
     }
+}
+
+/// Returns the types that the parameters contain at any depth.
+fn request_types(service: &Service) -> BTreeSet<TypeId> {
+    let params = service.methods.iter().flat_map(|method| &method.params);
+    reachable(params.map(|param| &param.ty.ty), &service.types)
+}
+
+/// Returns the types that the results and errors contain at any depth.
+fn response_types(service: &Service) -> BTreeSet<TypeId> {
+    let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
+    let variants = service.errors.iter().flat_map(|error| &error.variants);
+    let members = variants.flat_map(|variant| variant.all_fields().map(|field| &field.ty));
+    let roots = outputs.chain(members).chain(&service.error_format);
+    reachable(roots.map(|root| &root.ty), &service.types)
 }
 
 pub(super) fn class(group: &Group) -> String {
@@ -97,8 +117,9 @@ fn capitalized(name: &str) -> String {
 /// Returns whether a field is always present, or `None` if it isn't sent in this direction.
 pub(super) fn presence(field: &Field, direction: Direction) -> Option<bool> {
     match direction {
-        Direction::Request => (!field.read_only).then_some(field.required || field.flatten),
-        Direction::Response => (!field.write_only).then_some(field.always_written || field.flatten),
+        Direction::Request if !field.read_only => Some(field.required || field.flatten),
+        Direction::Response if !field.write_only => Some(field.always_written || field.flatten),
+        _ => None,
     }
 }
 
@@ -119,13 +140,14 @@ fn asymmetric(defs: &[TypeDef]) -> BTreeSet<TypeId> {
             pending.push(TypeId(index));
         }
     }
-    let mut found = BTreeSet::new();
+
+    let mut asymmetric = BTreeSet::new();
     while let Some(id) = pending.pop() {
-        if found.insert(id) {
+        if asymmetric.insert(id) {
             pending.append(&mut users[id.0]);
         }
     }
-    found
+    asymmetric
 }
 
 /// Assigns the names of the properties of one object.

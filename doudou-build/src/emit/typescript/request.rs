@@ -26,23 +26,26 @@ impl<'a> Arguments<'a> {
 
     /// Returns the declaration of `args`, unless the method has no parameters.
     pub(super) fn parameter(&self) -> Option<String> {
-        let members: Vec<_> = self
-            .named
-            .iter()
-            .map(|(param, name)| {
-                let docs = Docs::of(&param.docs).default_value(param.default.as_ref());
-                let is_required = self.is_required(param);
-                let ty = if is_required { param.ty.ty.without_option() } else { &param.ty.ty };
-                let ty = match param.place {
-                    Place::Bytes => "Blob | ArrayBuffer | ArrayBufferView".to_owned(),
-                    _ => self.emitter.type_of(ty, Direction::Request),
-                };
-                member(&docs.deprecated(param.deprecated), name, is_required, &ty)
-            })
-            .collect();
+        if self.named.is_empty() {
+            return None;
+        }
+        let members: Vec<_> =
+            self.named.iter().map(|(param, name)| self.declaration(param, name)).collect();
         let is_required = self.method.params.iter().any(|param| self.is_required(param));
         let default = if is_required { "" } else { " = {}" };
-        (!members.is_empty()).then(|| format!("args: {}{default}", object_type(&members)))
+        Some(format!("args: {}{default}", object_type(&members)))
+    }
+
+    /// Returns the member `name` in the type of `args`.
+    fn declaration(&self, param: &Param, name: &str) -> String {
+        let docs = Docs::of(&param.docs).default_value(param.default.as_ref());
+        let is_required = self.is_required(param);
+        let ty = if is_required { param.ty.ty.without_option() } else { &param.ty.ty };
+        let ty = match param.place {
+            Place::Bytes => "Blob | ArrayBuffer | ArrayBufferView".to_owned(),
+            _ => self.emitter.type_of(ty, Direction::Request),
+        };
+        member(&docs.deprecated(param.deprecated), name, is_required, &ty)
     }
 
     fn is_required(&self, param: &Param) -> bool {
@@ -68,51 +71,58 @@ impl<'a> Arguments<'a> {
 
     /// Returns the properties of the operation that depend on the arguments.
     pub(super) fn properties(&self) -> Vec<String> {
-        let form = |place, function| Some(self.call(function, &self.fields(&[place])?));
-        let whole = self.named.iter().find(|(param, _)| param.is_whole_body());
-        let body = whole.map(|(param, name)| self.body(param, name));
-        let body = body.or_else(|| form(Place::Part, "multipartBody"));
         let all = [
             ("path", Some(self.path())),
             ("query", self.fields(&[Place::Query, Place::QueryFields])),
             ("headers", self.fields(&[Place::Header])),
             ("cookies", self.fields(&[Place::Cookie])),
-            ("body", body.or_else(|| form(Place::Form, "formBody"))),
+            ("body", self.body()),
         ];
         all.into_iter().filter_map(|(name, value)| Some(format!("{name}: {}", value?))).collect()
     }
 
+    /// Returns an expression that encodes the request body, if there is one.
+    fn body(&self) -> Option<String> {
+        if let Some((param, name)) = self.named.iter().find(|(param, _)| param.is_whole_body()) {
+            return Some(self.whole_body(param, name));
+        }
+        if let Some(parts) = self.fields(&[Place::Part]) {
+            return Some(self.call("multipartBody", &parts));
+        }
+        let fields = self.fields(&[Place::Form])?;
+        Some(self.call("formBody", &fields))
+    }
+
     /// Returns an expression that encodes a whole body, with the parts beside it.
-    fn body(&self, param: &Param, name: &str) -> String {
+    fn whole_body(&self, param: &Param, name: &str) -> String {
         let value = access("args", name);
         let parts = self.fields(&[Place::Part]);
-        match (param.is_form_only(), parts) {
-            (true, _) if !param.takes_parts() => {
-                self.call("formBody", &self.with_items(param, value))
-            }
-            (true, parts) => self.call(
-                "partsBody",
-                &format!("{}, {value}", parts.unwrap_or_else(|| "{}".to_owned())),
-            ),
-            (false, Some(parts)) => {
-                self.call("partsOr", &format!("{parts}, {value}, {}", self.value(param, name)))
-            }
-            (false, None) => self.value(param, name),
+        if param.is_form_only() && param.takes_parts() {
+            let parts = parts.as_deref().unwrap_or("{}");
+            return self.call("partsBody", &format!("{parts}, {value}"));
+        }
+        if param.is_form_only() {
+            return self.call("formBody", &self.with_items(param, value));
+        }
+
+        let encoded = self.value(param, name);
+        match parts {
+            Some(parts) => self.call("partsOr", &format!("{parts}, {value}, {encoded}")),
+            None => encoded,
         }
     }
 
     /// Returns an object with the parameters in some locations, if there are any.
     fn fields(&self, places: &[Place]) -> Option<String> {
-        let named = self.named.iter().filter(|(param, _)| places.contains(&param.place));
-        let fields: Vec<_> = named
-            .map(|(param, name)| match param.place {
-                Place::QueryFields => {
-                    format!("...{}", self.with_items(param, access("args", name)))
-                }
-                _ => format!("{}: {}", key(&param.wire), self.value(param, name)),
-            })
-            .collect();
-        (!fields.is_empty()).then(|| object(&fields))
+        let mut fields = Vec::new();
+        for (param, name) in self.named.iter().filter(|(param, _)| places.contains(&param.place)) {
+            if param.place == Place::QueryFields {
+                fields.push(format!("...{}", self.with_items(param, access("args", name))));
+            } else {
+                fields.push(format!("{}: {}", key(&param.wire), self.value(param, name)));
+            }
+        }
+        if fields.is_empty() { None } else { Some(object(&fields)) }
     }
 
     /// Adds the check of its optional lists to the expression for a struct.
@@ -133,6 +143,7 @@ impl<'a> Arguments<'a> {
         if let Some(separator) = param.separator {
             return self.call("joined", &format!("{value}, \"{separator}\""));
         }
+
         let sent: Vec<_> = param.sent_media_type().into_iter().collect();
         let (function, media_types) = match param.place {
             Place::Body => ("jsonBody", sent),
@@ -143,6 +154,7 @@ impl<'a> Arguments<'a> {
         };
         let arguments = [value.clone()].into_iter().chain(media_types.into_iter().map(string));
         let encoded = self.call(function, &arguments.collect::<Vec<_>>().join(", "));
+
         match param.place {
             _ if self.is_required(param) => encoded,
             // The body's own type may give `null` a meaning.
@@ -151,16 +163,11 @@ impl<'a> Arguments<'a> {
         }
     }
 
+    /// Returns the expression for the path of the request.
     fn path(&self) -> String {
-        let value = |wire: &str| {
-            let found = self
-                .named
-                .iter()
-                .find(|(param, _)| param.place == Place::Path && param.wire == wire);
-            access("args", found.map_or(wire, |(_, name)| name))
-        };
         // The text is percent-encoded, so it has no character that is special in a template.
         let mut template = String::new();
+        // The latest text of the path, until it is added to the template.
         let mut text = String::new();
         for piece in self.method.path.pieces() {
             let encoded = match piece {
@@ -168,15 +175,19 @@ impl<'a> Arguments<'a> {
                     text = next;
                     continue;
                 }
-                Piece::Rest(wire) => self.call("segments", &value(wire)),
-                Piece::Param(wire) if text.contains('/') => self.call("segment", &value(wire)),
+                Piece::Rest(wire) => self.call("segments", &self.path_argument(wire)),
+                Piece::Param(wire) if text.contains('/') => {
+                    self.call("segment", &self.path_argument(wire))
+                }
+                // The parameter follows another in its segment. `segmentAfter` adds the text.
                 Piece::Param(wire) => {
                     let separator = string(&std::mem::take(&mut text));
-                    self.call("segmentAfter", &format!("{separator}, {}", value(wire)))
+                    self.call("segmentAfter", &format!("{separator}, {}", self.path_argument(wire)))
                 }
             };
             template += &format!("{}${{{encoded}}}", std::mem::take(&mut text));
         }
+
         let path = if template.is_empty() { string(&text) } else { format!("`{template}{text}`") };
         match self.emitter.rivals.losing_route(self.method) {
             Some(route) => self.call("ownPath", &format!("{}, {path}", string(&route))),
@@ -184,6 +195,14 @@ impl<'a> Arguments<'a> {
         }
     }
 
+    /// Returns the expression that reads a path parameter from `args`.
+    fn path_argument(&self, wire: &str) -> String {
+        let argument =
+            self.named.iter().find(|(param, _)| param.place == Place::Path && param.wire == wire);
+        access("args", argument.map_or(wire, |(_, name)| name))
+    }
+
+    /// Returns the call of a function of the runtime, which is then included in the file.
     fn call(&self, function: &'static str, arguments: &str) -> String {
         format!("{}({arguments})", self.emitter.import(function))
     }

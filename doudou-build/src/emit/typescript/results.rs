@@ -29,17 +29,26 @@ fn is_hidden(statuses: Statuses) -> bool {
     [301, 302, 303, 307, 308].iter().any(|status| statuses.range().contains(status))
 }
 
-/// Returns the headers and then the body, each with the name of its property.
+/// Returns the headers and then the body, each with the name of its property. `beside` lists the
+/// names in use, separated by spaces.
 fn named_fields<'a>(reply: &'a Reply, beside: &str) -> Vec<(&'a Field, String)> {
+    // A field of a tuple has only a number.
+    let is_positional = |field: &Field| field.ident.starts_with(|c: char| c.is_ascii_digit());
     let mut names = Properties::beside(beside);
-    let headers =
-        reply.headers.iter().map(|header| (header, header.wire.to_lowercase().replace('-', "_")));
-    let all = headers.chain(reply.body.iter().map(|body| (body, "body".to_owned())));
-    let named = all.map(|(field, fallback)| {
-        let is_positional = field.ident.starts_with(|c: char| c.is_ascii_digit());
-        (field, names.add(if is_positional { &fallback } else { &field.name }))
-    });
-    named.collect()
+    let mut fields = Vec::new();
+    for header in &reply.headers {
+        let name = if is_positional(header) {
+            names.add(&header.wire.to_lowercase().replace('-', "_"))
+        } else {
+            names.add(&header.name)
+        };
+        fields.push((header, name));
+    }
+    if let Some(body) = &reply.body {
+        let name = if is_positional(body) { "body" } else { body.name.as_str() };
+        fields.push((body, names.add(name)));
+    }
+    fields
 }
 
 /// Whether a header may be missing. A browser hides `set-cookie`.
@@ -82,30 +91,42 @@ impl Emitter<'_> {
             types.dedup();
             properties.push(format!("accept: {}", string(&types.join(", "))));
         }
+
         let mut statuses: BTreeSet<_> =
             responses.iter().map(|response| response.statuses).collect();
-        statuses.extend(responses.is_empty().then_some(Statuses::Exact(method.status)));
+        if responses.is_empty() {
+            statuses.insert(Statuses::Exact(method.status));
+        }
         let redirects = statuses.into_iter().filter(|statuses| statuses.first() >= 300).map(status);
         let redirects = redirects.collect::<Vec<_>>().join(", ");
-        properties.extend((!redirects.is_empty()).then(|| format!("redirects: [{redirects}]")));
-        properties.extend(self.accepts_any_body(method).then(|| "anyBody: true".to_owned()));
+        if !redirects.is_empty() {
+            properties.push(format!("redirects: [{redirects}]"));
+        }
+        if self.accepts_any_body(method) {
+            properties.push("anyBody: true".to_owned());
+        }
 
-        let read = match method.output.as_ref().map(|output| &output.ty) {
-            None => self.import("readNothing").to_owned(),
-            Some(Type::Download) => self.import("readDownload").to_owned(),
-            Some(ty) => match self.type_of(ty, Direction::Response) {
-                name if responses.is_empty() => {
-                    format!("{}<{name}>", self.import(self.json_reader(ty)))
-                }
-                name => format!("as{name}"),
-            },
-        };
+        let read = self.result_reader(method);
         properties.push(if self.may_be_hidden(method) {
             format!("read: {}({read})", self.import("unlessHidden"))
         } else {
             format!("read: {read}")
         });
         properties
+    }
+
+    /// Returns the function that reads the result of a method from a response.
+    fn result_reader(&self, method: &Method) -> String {
+        let Some(output) = &method.output else { return self.import("readNothing").to_owned() };
+        if output.ty == Type::Download {
+            return self.import("readDownload").to_owned();
+        }
+        let name = self.type_of(&output.ty, Direction::Response);
+        if method.reply(self.service).is_some() {
+            format!("as{name}")
+        } else {
+            format!("{}<{name}>", self.import(self.json_reader(&output.ty)))
+        }
     }
 
     /// Declares a result struct or enum. A struct without headers is just its body.
@@ -117,20 +138,18 @@ impl Emitter<'_> {
                 syntax::interface(name, &self.members(reply, ""))
             };
         }
-        let mut alternatives: Vec<_> = reply
-            .variants
-            .iter()
-            .map(|variant| {
-                let status = match variant.statuses {
-                    _ if takes_ranges(variant) => "200 | 206".to_owned(),
-                    Statuses::Exact(status) => status.to_string(),
-                    _ => "number".to_owned(),
-                };
-                let mut members = vec![kind(variant), format!("status: {status}")];
-                members.extend(self.members(&variant.reply, VARIANT));
-                (Docs::of(&variant.docs), object_type(&members))
-            })
-            .collect();
+
+        let mut alternatives = Vec::new();
+        for variant in &reply.variants {
+            let status = match variant.statuses {
+                _ if takes_ranges(variant) => "200 | 206".to_owned(),
+                Statuses::Exact(status) => status.to_string(),
+                _ => "number".to_owned(),
+            };
+            let mut members = vec![kind(variant), format!("status: {status}")];
+            members.extend(self.members(&variant.reply, VARIANT));
+            alternatives.push((Docs::of(&variant.docs), object_type(&members)));
+        }
         if reply.variants.iter().any(|variant| is_hidden(variant.statuses)) {
             let docs = Docs::of("A redirect in a browser, which hides its status and headers.");
             alternatives.push((docs, format!("{{ {OPAQUE}; status: 0 }}")));
@@ -140,18 +159,22 @@ impl Emitter<'_> {
 
     /// Returns the type members for the headers and then the body.
     pub(super) fn members(&self, reply: &Reply, beside: &str) -> Vec<String> {
-        let members = named_fields(reply, beside).into_iter().enumerate();
-        let members = members.map(|(index, (field, name))| {
-            let value = || self.type_of(field.ty.ty.without_option(), Direction::Response);
-            let ty = match field.ty.ty.without_option() {
-                _ if index == reply.headers.len() => self.body_type(reply),
-                Type::List(..) => value(),
-                _ if is_optional(field) => value() + " | undefined",
-                _ => value(),
-            };
-            member(&Docs::of(&field.docs).deprecated(field.deprecated), &name, true, &ty)
-        });
-        members.collect()
+        let mut members = Vec::new();
+        for (index, (field, name)) in named_fields(reply, beside).into_iter().enumerate() {
+            let is_body = index == reply.headers.len();
+            let ty = if is_body { self.body_type(reply) } else { self.header_type(field) };
+            let docs = Docs::of(&field.docs).deprecated(field.deprecated);
+            members.push(member(&docs, &name, true, &ty));
+        }
+        members
+    }
+
+    fn header_type(&self, header: &Field) -> String {
+        let ty = header.ty.ty.without_option();
+        let value = self.type_of(ty, Direction::Response);
+        // A missing list is read as empty.
+        let is_list = matches!(ty, Type::List(..));
+        if is_optional(header) && !is_list { value + " | undefined" } else { value }
     }
 
     pub(super) fn body_type(&self, reply: &Reply) -> String {
@@ -164,24 +187,34 @@ impl Emitter<'_> {
 
     /// Returns a function for each result struct or enum.
     pub(super) fn result_decoders(&self) -> Vec<String> {
-        let results = self.service.methods.iter().filter_map(|method| {
-            let name = self.type_of(&method.output.as_ref()?.ty, Direction::Response);
-            Some((name, (method, method.reply(self.service)?)))
-        });
-        let decoders = results.collect::<BTreeMap<_, _>>().into_iter().map(|(name, (method, reply))| {
-            let statements = match (&reply.variants[..], &reply.headers[..]) {
-                ([], []) => vec![format!("return {};", self.read_body(reply))],
-                ([], _) => self.read_reply(reply, Vec::new(), ""),
-                (variants, _) => self.read_variants(variants),
-            };
-            let has_events = method.may_send(self.service, BodyFormat::Events);
-            let source = if has_events { ", source: ApiSource" } else { "" };
-            let body = lines(&statements, "");
-            format!(
-                "async function as{name}(response: Response{source}): Promise<{name}> {{{body}}}"
-            )
-        });
-        decoders.collect()
+        // Several methods may share a result type.
+        let mut results = BTreeMap::new();
+        for method in &self.service.methods {
+            let Some(output) = &method.output else { continue };
+            let name = self.type_of(&output.ty, Direction::Response);
+            if let Some(reply) = method.reply(self.service) {
+                results.insert(name, (method, reply));
+            }
+        }
+        results
+            .into_iter()
+            .map(|(name, (method, reply))| self.result_decoder(&name, method, reply))
+            .collect()
+    }
+
+    /// Returns the function that decodes the result type `name` of a method.
+    fn result_decoder(&self, name: &str, method: &Method, reply: &Reply) -> String {
+        let statements = if !reply.variants.is_empty() {
+            self.read_variants(&reply.variants)
+        } else if reply.headers.is_empty() {
+            vec![format!("return {};", self.read_body(reply))]
+        } else {
+            self.read_reply(reply, Vec::new(), "")
+        };
+        let has_events = method.may_send(self.service, BodyFormat::Events);
+        let source = if has_events { ", source: ApiSource" } else { "" };
+        let body = lines(&statements, "");
+        format!("async function as{name}(response: Response{source}): Promise<{name}> {{{body}}}")
     }
 
     /// Returns statements that choose a variant by its status, then by its media type.
@@ -192,6 +225,7 @@ impl Emitter<'_> {
         sorted.sort_by_key(|variant| {
             (variant.statuses, variant.reply.body.is_none(), wildcards(variant))
         });
+
         let has_partial = variants.iter().any(|variant| variant.statuses.range().contains(&206));
         let mut statements = vec!["const { status } = response;".to_owned()];
         for (index, variant) in sorted.iter().enumerate() {
@@ -202,6 +236,7 @@ impl Emitter<'_> {
                 Statuses::Exact(status) => format!("status === {status}"),
                 class => format!("{}(response, {})", self.import("hasStatus"), status(class)),
             };
+            // The last variant of a status takes any media type.
             if sorted.get(index + 1).is_some_and(|next| next.statuses == variant.statuses) {
                 let types = strings(variant.reply.media_types());
                 test += &format!(" && {}(response, {types})", self.import("hasType"));
@@ -210,6 +245,7 @@ impl Emitter<'_> {
             let body = lines(&self.read_reply(&variant.reply, head, VARIANT), "");
             statements.push(format!("if ({test}) {{{body}}}"));
         }
+
         if variants.iter().any(|variant| is_hidden(variant.statuses)) {
             statements.push(format!("if (status === 0) return {{ {OPAQUE}, status }};"));
         }

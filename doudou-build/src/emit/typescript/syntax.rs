@@ -60,18 +60,25 @@ impl Docs {
 
     /// Adds a paragraph, unless it is empty.
     pub(super) fn text(mut self, text: &str) -> Self {
-        self.0.extend((!text.is_empty()).then(|| escape(text)));
+        if !text.is_empty() {
+            self.0.push(escape(text));
+        }
         self
     }
 
     pub(super) fn default_value(mut self, value: Option<&Value>) -> Self {
-        let value = value.filter(|value| !value.is_null());
-        self.0.extend(value.map(|value| format!("@default {}", escape(&value.to_string()))));
+        if let Some(value) = value
+            && !value.is_null()
+        {
+            self.0.push(format!("@default {}", escape(&value.to_string())));
+        }
         self
     }
 
     pub(super) fn deprecated(mut self, is_deprecated: bool) -> Self {
-        self.0.extend(is_deprecated.then(|| "@deprecated".to_owned()));
+        if is_deprecated {
+            self.0.push("@deprecated".to_owned());
+        }
         self
     }
 
@@ -121,14 +128,17 @@ pub(super) fn lines(items: &[String], terminator: &str) -> String {
     if text.is_empty() { text } else { format!("\n{text}") }
 }
 
+/// Joins the items, if they fit on one line.
 fn inline(items: &[String], separator: &str) -> Option<String> {
-    Some(items.join(separator)).filter(|line| line.len() <= INLINE && !line.contains('\n'))
+    let line = items.join(separator);
+    if line.len() <= INLINE && !line.contains('\n') { Some(line) } else { None }
 }
 
+/// Puts items between braces: on one line if they fit, and otherwise each on its own.
 fn braces(items: &[String], separator: &str) -> String {
-    match inline(items, &format!("{separator} ")).filter(|line| !line.is_empty()) {
-        Some(line) => format!("{{ {line} }}"),
-        None => format!("{{{}}}", lines(items, separator)),
+    match inline(items, &format!("{separator} ")) {
+        Some(line) if !line.is_empty() => format!("{{ {line} }}"),
+        _ => format!("{{{}}}", lines(items, separator)),
     }
 }
 

@@ -24,9 +24,12 @@ struct Object {
 
 impl Object {
     fn to_type(&self) -> String {
-        let own =
-            (!self.members.is_empty() || self.bases.is_empty()).then(|| object_type(&self.members));
-        own.iter().chain(&self.bases).cloned().collect::<Vec<_>>().join(" & ")
+        let mut parts = Vec::new();
+        if !self.members.is_empty() || self.bases.is_empty() {
+            parts.push(object_type(&self.members));
+        }
+        parts.extend_from_slice(&self.bases);
+        parts.join(" & ")
     }
 }
 
@@ -130,7 +133,7 @@ impl Emitter<'_> {
         let is_request = direction == Direction::Request;
         let never_null = field.ty.never_null || is_request && field.rules.is_required();
         let ty = if never_null { field.ty.ty.without_option() } else { &field.ty.ty };
-        let default = field.default.as_ref().filter(|_| !is_required);
+        let default = if is_required { None } else { field.default.as_ref() };
         let docs = Docs::of(&field.docs).default_value(default).deprecated(field.deprecated);
         member(&docs, &field.wire, is_required, &self.type_of(ty, direction))
     }
@@ -144,24 +147,23 @@ impl Emitter<'_> {
         });
     }
 
+    /// Returns the type of one variant of an enum with data.
     fn variant(&self, item: &Enum, variant: &Variant, direction: Direction) -> String {
         let name = string(&variant.wire);
         let pair = |name: &str, ty: &str| format!("{}: {ty}", key(name));
-        let content = || match &variant.data {
-            Data::None => None,
-            Data::Value(value) => Some(self.type_of(&value.ty, direction)),
-            Data::Fields(fields) => {
-                Some(self.object(Object::default(), fields, direction).to_type())
-            }
-        };
         match &item.tagging {
-            Tagging::External => {
-                content().map_or(name, |ty| object_type(&[pair(&variant.wire, &ty)]))
+            Tagging::External => match self.data_type(variant, direction) {
+                Some(ty) => object_type(&[pair(&variant.wire, &ty)]),
+                None => name,
+            },
+            Tagging::Untagged => {
+                self.data_type(variant, direction).unwrap_or_else(|| "null".to_owned())
             }
-            Tagging::Untagged => content().unwrap_or_else(|| "null".to_owned()),
-            Tagging::Adjacent { tag, content: content_key } => {
+            Tagging::Adjacent { tag, content } => {
                 let mut members = vec![pair(tag, &name)];
-                members.extend(content().map(|ty| pair(content_key, &ty)));
+                if let Some(ty) = self.data_type(variant, direction) {
+                    members.push(pair(content, &ty));
+                }
                 object_type(&members)
             }
             Tagging::Internal { tag } => {
@@ -172,6 +174,17 @@ impl Emitter<'_> {
                     Data::Fields(fields) => object = self.object(object, fields, direction),
                 }
                 object.to_type()
+            }
+        }
+    }
+
+    /// Returns the type of a variant's data; `None` for a unit variant.
+    fn data_type(&self, variant: &Variant, direction: Direction) -> Option<String> {
+        match &variant.data {
+            Data::None => None,
+            Data::Value(value) => Some(self.type_of(&value.ty, direction)),
+            Data::Fields(fields) => {
+                Some(self.object(Object::default(), fields, direction).to_type())
             }
         }
     }

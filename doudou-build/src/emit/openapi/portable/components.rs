@@ -74,15 +74,21 @@ impl Components {
     /// Follows references, including those that are wrapped to carry annotations.
     pub(super) fn resolve<'a>(&'a self, mut schema: &'a Node) -> &'a Node {
         for _ in 0..MAX_REFERENCES {
-            let next = match (schema.items_of("allOf"), schema.variants()) {
-                _ if schema.has("type") || schema.has("discriminator") => None,
-                ([only], []) | ([], [only]) => Some(only),
-                _ => schema.target().and_then(|name| self.get(name)),
-            };
-            let Some(next) = next else { break };
+            let Some(next) = self.follow(schema) else { break };
             schema = next;
         }
         schema
+    }
+
+    /// Returns the schema that this one only wraps or refers to, if there is one.
+    fn follow<'a>(&'a self, schema: &'a Node) -> Option<&'a Node> {
+        if schema.has("type") || schema.has("discriminator") {
+            return None;
+        }
+        match (schema.items_of("allOf"), schema.variants()) {
+            ([only], []) | ([], [only]) => Some(only),
+            _ => self.get(schema.target()?),
+        }
     }
 
     /// Returns the JSON types of a schema's values. `any` stands for a schema without a type.
@@ -95,13 +101,19 @@ impl Components {
             if !seen.insert(std::ptr::from_ref(schema)) {
                 continue;
             }
-            match (schema.json_type(), schema.variants(), schema.items_of("allOf")) {
-                _ if schema.is_null_schema() => types.extend(["null"]),
-                (Some(kind), ..) if schema.has_nullable_type() => types.extend([kind, "null"]),
-                (Some(kind), ..) => types.extend([kind]),
-                (None, [], []) => types.extend(["any"]),
-                (None, [], [first, ..]) => pending.push(first),
-                (None, variants, _) => pending.extend(variants),
+            if schema.is_null_schema() {
+                types.insert("null");
+            } else if let Some(kind) = schema.json_type() {
+                types.insert(kind);
+                if schema.has_nullable_type() {
+                    types.insert("null");
+                }
+            } else if !schema.variants().is_empty() {
+                pending.extend(schema.variants());
+            } else if let Some(first_part) = schema.items_of("allOf").first() {
+                pending.push(first_part);
+            } else {
+                types.insert("any");
             }
         }
         types

@@ -54,13 +54,17 @@ impl Bodies<'_> {
         let Some(schema) = json_schema(response) else { return };
         let Some(name) = schema.target() else { return self.rewrite_body(components, schema) };
         // Several operations may share the schema.
-        if let Some(mut named) = components.get(name).filter(|named| !named.has(EXACT)).cloned() {
+        if let Some(named) = components.get(name)
+            && !named.has(EXACT)
+        {
+            let mut named = named.clone();
             self.rewrite_body(components, &mut named);
             components.set(name, named);
         }
     }
 
     fn rewrite_body(&self, components: &Components, body: &mut Node) {
+        // A schema that `simplify` has replaced keeps its original in a double negation.
         let exact = body.get("not").and_then(|not| not.get("not")).unwrap_or(body).clone();
         let answers = match exact.variants() {
             [] => std::slice::from_ref(&exact),

@@ -14,40 +14,64 @@ const LAYER_STATUSES: [&str; 8] = ["404", "405", "412", "414", "416", "429", "43
 
 pub(super) fn rewrite(service: &Service, components: &mut Components, document: &mut Node) {
     let details = service.problem_schema();
-    let mut owners = HashMap::new();
+    // The name of each variant's enum, by the component key of the variant.
+    let mut enum_names = HashMap::new();
     for error in &service.errors {
-        owners.extend(
-            error.variants.iter().map(|variant| (component_key(&variant.schema), &error.name)),
-        );
+        for variant in &error.variants {
+            enum_names.insert(component_key(&variant.schema), &error.name);
+        }
     }
-    let mut named: HashMap<(String, String), Node> = HashMap::new();
+
+    // The replacement for each pair of a status and the text of a schema.
+    let mut replacements: HashMap<(String, String), Node> = HashMap::new();
     tree::each_operation(document, |operation| {
         for (status, response) in operation.members_of_mut("responses") {
             let Some(schema) = problem_schema(response) else { continue };
             let first = schema.variants().first().unwrap_or(schema);
-            let Some(owner) = first.target().and_then(|name| owners.get(name)) else { continue };
+            let Some(enum_name) = first.target().and_then(|name| enum_names.get(name)) else {
+                continue;
+            };
             // A variant with a body of its own may use this media type too.
-            let is_problem = |name: &str| name == details || owners.contains_key(name);
+            let is_problem = |name: &str| name == details || enum_names.contains_key(name);
             if !schema.variants().iter().all(|variant| variant.target().is_some_and(is_problem)) {
                 continue;
             }
-            let known = named.entry((status.clone(), schema.to_text())).or_insert_with(|| {
-                let name = format!("{owner}{}", crate::model::pascal(status));
-                if schema.has("anyOf") || LAYER_STATUSES.contains(&&**status) {
-                    components.add(&name, merged(components, schema, details))
-                } else if schema.has("oneOf") {
-                    components.add(&name, schema.clone())
-                } else {
-                    schema.clone()
-                }
-            });
-            *schema = known.clone();
+
+            let key = (status.clone(), schema.to_text());
+            let replacement = replacements
+                .entry(key)
+                .or_insert_with(|| named_schema(components, enum_name, status, schema, details));
+            *schema = replacement.clone();
         }
     });
+
     // TypeScript can't narrow a union by `code` if one member allows every string.
-    if let Some(mut problem) = components.get(details).filter(|_| !named.is_empty()).cloned() {
-        problem.get_mut("properties").and_then(|properties| properties.extract("code"));
+    if !replacements.is_empty()
+        && let Some(mut problem) = components.get(details).cloned()
+    {
+        if let Some(properties) = problem.get_mut("properties") {
+            properties.extract("code");
+        }
         components.set(details, problem);
+    }
+}
+
+/// Returns a reference to a named schema for the errors of one status, and adds that schema if
+/// necessary. `details` names the schema of problem details.
+fn named_schema(
+    components: &mut Components,
+    enum_name: &str,
+    status: &str,
+    schema: &Node,
+    details: &str,
+) -> Node {
+    let name = format!("{enum_name}{}", crate::model::pascal(status));
+    if schema.has("anyOf") || LAYER_STATUSES.contains(&status) {
+        components.add(&name, merged(components, schema, details))
+    } else if schema.has("oneOf") {
+        components.add(&name, schema.clone())
+    } else {
+        schema.clone()
     }
 }
 
@@ -60,19 +84,25 @@ fn problem_schema(response: &mut Node) -> Option<&mut Node> {
 fn merged(components: &Components, schema: &Node, details: &str) -> Node {
     let variants =
         if schema.has("$ref") { std::slice::from_ref(schema) } else { schema.variants() };
-    let own =
-        variants.iter().filter_map(|variant| components.resolve(variant).items_of("allOf").get(1));
     let mut objects = Objects::new(components);
-    let mut own = Object::any_of(components, own.map(|part| objects.read(part)).collect());
-    own.required.clear();
-    for (_, property) in &mut own.properties {
+    let mut variant_fields = Vec::new();
+    for variant in variants {
+        // The schema of a variant has two parts: problem details, and its code and fields.
+        if let Some(part) = components.resolve(variant).items_of("allOf").get(1) {
+            variant_fields.push(objects.read(part));
+        }
+    }
+
+    let mut fields = Object::any_of(components, variant_fields);
+    fields.required.clear();
+    for (_, property) in &mut fields.properties {
         // Generators fill in a `const` even if it is absent.
         if let Some(value) = property.extract("const") {
             property.set("enum", Node::list([value]));
         }
     }
     object()
-        .with("allOf", Node::list([reference(details), own.into_schema()]))
+        .with("allOf", Node::list([reference(details), fields.into_schema()]))
         .with("description", "A declared error, or without `code` another problem of this status")
         .with(EXACT, schema.clone())
 }

@@ -72,6 +72,7 @@ fn integer(schema: &mut Node) {
                 schema.set("x-maximum", u64::MAX);
             }
         }
+        // The exact schema of a 128-bit integer has bounds, but no format.
         None if has_maximum(u128::MAX as f64) => {
             schema.extract("maximum");
             schema.set("format", "uint128");

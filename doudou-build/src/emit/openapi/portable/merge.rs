@@ -19,21 +19,32 @@ pub(super) struct Object {
     pub(super) has_union: bool,
 }
 
+/// A variant that has members beside its properties.
+struct MapVariant {
+    property_names: BTreeSet<String>,
+    /// The schema of the other members.
+    values: Node,
+}
+
 impl Object {
     /// Returns an object that holds a value of any of the variants.
     pub(super) fn any_of(components: &Components, variants: Vec<Self>) -> Self {
         let required = variants.first().map(|first| first.required.clone()).unwrap_or_default();
         let mut merged = Self { required, has_union: true, ..Self::default() };
+
+        // Collect the schemas of each property, in the order in which the names first appear.
         let mut properties: Vec<(String, Vec<Node>)> = Vec::new();
         let mut positions = BTreeMap::new();
         let mut maps = Vec::new();
         for variant in variants {
             merged.required.retain(|name| variant.required.contains(name));
-            if variant.is_map() {
+            if variant.is_map()
+                && let Some(values) = variant.rest
+            {
                 merged.rest = Some(object());
-                let own: BTreeSet<_> =
-                    variant.properties.iter().map(|property| property.0.clone()).collect();
-                maps.extend(variant.rest.map(|values| (own, values)));
+                let property_names =
+                    variant.properties.iter().map(|(name, _)| name.clone()).collect();
+                maps.push(MapVariant { property_names, values });
             }
             for (name, schema) in variant.properties {
                 let position = *positions.entry(name.clone()).or_insert_with(|| {
@@ -43,10 +54,12 @@ impl Object {
                 properties[position].1.push(schema);
             }
         }
+
         for (name, mut schemas) in properties {
             // A map may use the name of another variant's property as a key.
-            let maps = maps.iter().filter(|(own, _)| !own.contains(&name));
-            schemas.extend(maps.map(|(_, values)| values.clone()));
+            for map in maps.iter().filter(|map| !map.property_names.contains(&name)) {
+                schemas.push(map.values.clone());
+            }
             let mut schema = common_or_null(components, schemas);
             // A client would send the default with every variant.
             schema.extract("default");
@@ -91,8 +104,11 @@ impl Object {
 /// Reads schemas as [`Object`]s, from a copy of the components that later edits don't affect.
 pub(super) struct Objects<'a> {
     pub(super) components: &'a Components,
+    /// The components that have been read, by name.
     known: HashMap<String, Object>,
+    /// The JSON types of the components, by name, as far as they have been needed.
     types: HashMap<String, BTreeSet<&'a str>>,
+    /// The number of components that are being read inside one another.
     depth: usize,
 }
 
@@ -111,15 +127,16 @@ impl<'a> Objects<'a> {
             [only] if !schema.has("type") => only,
             _ => schema,
         };
-        match inner.target().and_then(|name| Some((name, components.get(name)?))) {
-            Some((name, named)) => {
-                let known = self.types.entry(name.to_owned());
-                known.or_insert_with(|| components.json_types(named)).clone()
-            }
-            None => components.json_types(schema),
+        if let Some(name) = inner.target()
+            && let Some(named) = components.get(name)
+        {
+            let known = self.types.entry(name.to_owned());
+            return known.or_insert_with(|| components.json_types(named)).clone();
         }
+        components.json_types(schema)
     }
 
+    /// Merges a schema with all that it refers to or combines at its top level.
     pub(super) fn read(&mut self, schema: &Node) -> Object {
         if let Some(name) = schema.target() {
             return self.read_component(name);
@@ -146,9 +163,11 @@ impl<'a> Objects<'a> {
             return known.clone();
         }
         let any = Object { rest: Some(object()), has_union: true, ..Object::default() };
-        let Some(schema) = self.components.get(name).filter(|_| self.depth < MAX_DEPTH) else {
+        if self.depth >= MAX_DEPTH {
             return any;
-        };
+        }
+        let Some(schema) = self.components.get(name) else { return any };
+
         // A schema that includes itself finds this entry.
         self.known.insert(name.to_owned(), any);
         self.depth += 1;
@@ -178,15 +197,11 @@ fn common_or_null(components: &Components, schemas: Vec<Node>) -> Node {
 
 /// Returns a schema without a union that allows the values of all the schemas.
 pub(super) fn common(components: &Components, schemas: &[Node]) -> Node {
-    let bare = |schema: &Node| {
-        let mut schema = schema.clone();
-        schema.extract_annotations();
-        schema
-    };
     let Some((first, others)) = schemas.split_first() else { return object() };
-    if others.iter().all(|other| bare(other) == bare(first)) {
+    if others.iter().all(|other| without_annotations(other) == without_annotations(first)) {
         return first.clone();
     }
+
     let kinds: BTreeSet<&str> =
         schemas.iter().flat_map(|schema| components.json_types(schema)).collect();
     let mut merged = match kinds.into_iter().collect::<Vec<_>>()[..] {
@@ -196,6 +211,8 @@ pub(super) fn common(components: &Components, schemas: &[Node]) -> Node {
         [kind @ ("boolean" | "string")] => object().with("type", kind),
         _ => return object(),
     };
+
+    // If each schema lists its values, the merged one lists them all.
     let lists = schemas.iter().map(|schema| components.resolve(schema).listed_values());
     if lists.clone().all(|values| !values.is_empty()) {
         let mut seen = BTreeSet::new();
@@ -203,6 +220,12 @@ pub(super) fn common(components: &Components, schemas: &[Node]) -> Node {
         merged.set("enum", Node::list(values.cloned()));
     }
     merged
+}
+
+fn without_annotations(schema: &Node) -> Node {
+    let mut schema = schema.clone();
+    schema.extract_annotations();
+    schema
 }
 
 /// Replaces a schema with a simpler one. Generators ignore `not` and validators don't, so a double

@@ -32,6 +32,7 @@ pub(super) fn rewrite(schemas: Schemas<'_>, document: &mut Node) {
         return;
     };
     let mut components = Components::new(named.take());
+
     components.each_schema(document, &mut |_, schema| keywords::decimal(schema));
     tree::each_operation(document, |operation| operations::rewrite(&components, operation));
     let null_types = &mut references::NullTypes::new();
@@ -41,11 +42,13 @@ pub(super) fn rewrite(schemas: Schemas<'_>, document: &mut Node) {
             references::rewrite(components, null_types, schema);
         }
     });
+
     errors::rewrite(schemas.service, &mut components, document);
     unions::rewrite(schemas, &mut components, document);
     envelopes::rewrite(schemas, &mut components, document);
     names::avoid_collisions(&mut components, document);
     recursion::prepare_for_ogen(&mut components, schemas.is_3_1());
+
     let named = components.into_used(document);
     if let Some(all) = document.get_mut("components") {
         all.set("schemas", named);

@@ -22,30 +22,15 @@ const GO_NAMES: [&str; 8] = [
 /// Suffixes that oapi-codegen or ogen append to the name of an operation.
 const GO_SUFFIXES: [&str; 6] = ["OK", "Operation", "Params", "Req", "Res", "Response"];
 
+/// Renames the types and constants that would collide with others in generated code.
 pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node) {
-    let mut reserved: BTreeSet<String> = GO_NAMES.map(folded).into();
-    tree::each_operation(document, |operation| {
-        let id = operation.string_of("operationId").unwrap_or_default();
-        reserved.extend(GO_SUFFIXES.map(|suffix| folded(&format!("{id}{suffix}"))));
-        reserved.insert(folded(&format!("New{id}Request")));
-    });
-    if let Some(shared) = document.get("components") {
-        let shared = ["responses", "securitySchemes"].map(|kind| shared.members_of(kind));
-        reserved.extend(shared.into_iter().flatten().map(|(name, _)| folded(name)));
-    }
+    let mut reserved = names_outside_schemas(document);
     name_constants(components, document, reserved.clone());
     components.each_component(|components, name, schema| {
         name_properties(components, name, schema);
-        // Go has a constant for each value of an enum, and ogen a type for the tag of a union.
-        let values = schema.items_of("enum").iter().filter_map(Node::string);
-        let suffixes = values.chain(schema.variants().first().map(|_| "Type"));
-        reserved.extend(
-            suffixes
-                .map(folded)
-                .filter(|suffix| !suffix.is_empty())
-                .map(|suffix| folded(name) + &suffix),
-        );
+        reserve_derived_names(name, schema, &mut reserved);
     });
+
     components.each_component(|components, name, schema| {
         if reserved.contains(&folded(name)) && !schema.has("$ref") {
             let free = components.free_name(&format!("{}Model", pascal(name)));
@@ -55,11 +40,45 @@ pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node)
     });
 }
 
-/// oapi-codegen names a constant after its value alone. It avoids the names of structs, but not
-/// those of enums or its own.
+/// Returns the [`folded`] names that Go generators declare for themselves, and for the operations,
+/// shared responses and security schemes.
+fn names_outside_schemas(document: &mut Node) -> BTreeSet<String> {
+    let mut reserved: BTreeSet<String> = GO_NAMES.map(folded).into();
+    tree::each_operation(document, |operation| {
+        let id = operation.string_of("operationId").unwrap_or_default();
+        reserved.extend(GO_SUFFIXES.map(|suffix| folded(&format!("{id}{suffix}"))));
+        reserved.insert(folded(&format!("New{id}Request")));
+    });
+    if let Some(shared) = document.get("components") {
+        for kind in ["responses", "securitySchemes"] {
+            reserved.extend(shared.members_of(kind).iter().map(|(name, _)| folded(name)));
+        }
+    }
+    reserved
+}
+
+/// Reserves the names that start with that of a component. Go has a constant for each value of an
+/// enum, and ogen a type for the tag of a union.
+fn reserve_derived_names(name: &str, schema: &Node, reserved: &mut BTreeSet<String>) {
+    for value in schema.items_of("enum").iter().filter_map(Node::string) {
+        let suffix = folded(value);
+        if !suffix.is_empty() {
+            reserved.insert(folded(name) + &suffix);
+        }
+    }
+    if !schema.variants().is_empty() {
+        reserved.insert(folded(&format!("{name}Type")));
+    }
+}
+
+/// Renames the enum constants whose names are taken. oapi-codegen names a constant after its value
+/// alone. It avoids the names of structs, but not those of enums or its own.
 fn name_constants(components: &mut Components, document: &mut Node, mut taken: BTreeSet<String>) {
-    components
-        .each_component(|_, name, schema| taken.extend(schema.has("enum").then(|| folded(name))));
+    components.each_component(|_, name, schema| {
+        if schema.has("enum") {
+            taken.insert(folded(name));
+        }
+    });
     components.each_schema(document, &mut |_, schema| {
         let values = schema.listed_values().iter().filter_map(Node::string);
         let is_taken = |value: &str| taken.contains(&folded(value));

@@ -16,8 +16,11 @@ pub(super) fn rewrite(components: &Components, operation: &mut Node) {
         if parameter.string_of("in") == Some("header") {
             header(components, parameter);
         }
-        if parameter.get_mut("schema").is_some_and(|schema| scalar_union(components, schema)) {
-            examples_as_text(parameter);
+        if let Some(schema) = parameter.get_mut("schema") {
+            let has_changed = scalar_union(components, schema);
+            if has_changed {
+                examples_as_text(parameter);
+            }
         }
     }
     if let Some(body) = operation.get_mut("requestBody") {
@@ -33,9 +36,10 @@ fn content(components: &Components, body: &mut Node, bytes: &str) {
     let Some(content) = body.get_mut("content") else { return };
     if let Some(form) = content.get_mut("application/x-www-form-urlencoded") {
         list_encodings(components, form);
-        let fields = form.get_mut("schema").map(|schema| schema.members_of_mut("properties"));
-        for (_, field) in fields.unwrap_or_default() {
-            scalar_union(components, field);
+        if let Some(schema) = form.get_mut("schema") {
+            for (_, field) in schema.members_of_mut("properties") {
+                scalar_union(components, field);
+            }
         }
     }
     // Generators parse the events themselves, and apply the schema to the data of each.
@@ -44,13 +48,12 @@ fn content(components: &Components, body: &mut Node, bytes: &str) {
     {
         stream.set("schema", data);
     }
-    if let Some(any) = content.get("*/*").or_else(|| content.get("application/*")).cloned()
+    if let Some(wildcard) = content.get("*/*").or_else(|| content.get("application/*")).cloned()
         && !content.has(BYTES)
-        && any
-            .get("schema")
-            .is_some_and(|schema| schema.has("format") || schema.has("contentMediaType"))
+        && let Some(schema) = wildcard.get("schema")
+        && (schema.has("format") || schema.has("contentMediaType"))
     {
-        content.set(bytes, any);
+        content.set(bytes, wildcard);
     }
 }
 
@@ -78,12 +81,15 @@ fn list_encodings(components: &Components, form: &mut Node) {
 fn header(components: &Components, parameter: &mut Node) {
     let Some(schema) = parameter.get("schema").cloned() else { return };
     if let Some(format @ ("date" | "date-time")) = schema.string_of("format") {
-        parameter.get_mut("schema").into_iter().for_each(|schema| without(schema, "format"));
+        if let Some(schema) = parameter.get_mut("schema") {
+            without(schema, "format");
+        }
         parameter.add_paragraph(&format!("A {format} (RFC 3339)."));
     }
+
     let Some(items) = schema.get("items").map(|items| components.resolve(items)) else { return };
     let values: Vec<String> = items.listed_values().iter().map(plain).collect();
-    let (words, pattern) = match items.json_type() {
+    let (item_description, item_pattern) = match items.json_type() {
         _ if !values.is_empty() => (format!("`{}`", values.join("`, `")), None),
         Some("integer") => ("integers".to_owned(), Some("-?[0-9]+")),
         Some("boolean") => ("booleans".to_owned(), Some("(true|false)")),
@@ -91,11 +97,11 @@ fn header(components: &Components, parameter: &mut Node) {
         _ => (format!("{} values", items.string_of("format").unwrap_or("string")), None),
     };
     let mut text = object().with("type", "string");
-    if let Some(item) = pattern {
+    if let Some(item) = item_pattern {
         text.set("pattern", format!("^({item}( *, *{item})*)?$"));
     }
     parameter.set("schema", text.with(EXACT, schema.clone()));
-    parameter.add_paragraph(&format!("A comma-separated list of {words}."));
+    parameter.add_paragraph(&format!("A comma-separated list of {item_description}."));
     if parameter.has("example") {
         let items: Vec<String> = parameter.items_of("example").iter().map(plain).collect();
         parameter.set("example", items.join(","));
@@ -128,7 +134,9 @@ fn examples_as_text(node: &mut Node) {
         }
     }
     for keyword in ["default", "example", "examples"] {
-        node.get_mut(keyword).into_iter().for_each(as_text);
+        if let Some(value) = node.get_mut(keyword) {
+            as_text(value);
+        }
     }
 }
 

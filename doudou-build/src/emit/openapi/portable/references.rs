@@ -11,36 +11,52 @@ use crate::emit::openapi::node::{Node, object};
 pub(super) type NullTypes = BTreeMap<String, &'static str>;
 
 pub(super) fn rewrite(components: &Components, known: &mut NullTypes, schema: &mut Node) {
-    if let [reference] = schema.items_of("allOf")
-        && reference.has("$ref")
-    {
-        let reference = reference.clone();
-        if schema.has("nullable") {
-            // By OpenAPI 3.0.3, the referenced schema would still reject `null`.
-            for keyword in ["type", "nullable", "allOf"] {
-                schema.extract(keyword);
-            }
-            let variants = Node::list([reference, null("object")]);
-            *schema = object().with("anyOf", variants).merged(schema.take());
-        } else if matches!(schema, Node::Object(members) if members.len() == 1) {
-            *schema = reference;
-        } else if !schema.has("type") && components.resolve(&reference).has("discriminator") {
-            // Generators read `allOf` with a discriminator as inheritance.
-            schema.extract("allOf");
-            *schema = object().with("oneOf", Node::list([reference])).merged(schema.take());
+    unwrap_reference(components, schema);
+    add_type_to_null_variant(components, known, schema);
+}
+
+/// Replaces an `allOf` around a single reference, where another form is needed or simpler.
+fn unwrap_reference(components: &Components, schema: &mut Node) {
+    let [reference] = schema.items_of("allOf") else { return };
+    if !reference.has("$ref") {
+        return;
+    }
+
+    let reference = reference.clone();
+    if schema.has("nullable") {
+        // By OpenAPI 3.0.3, the referenced schema would still reject `null`.
+        for keyword in ["type", "nullable", "allOf"] {
+            schema.extract(keyword);
         }
+        let variants = Node::list([reference, null("object")]);
+        *schema = object().with("anyOf", variants).merged(schema.take());
+    } else if matches!(schema, Node::Object(members) if members.len() == 1) {
+        *schema = reference;
+    } else if !schema.has("type") && components.resolve(&reference).has("discriminator") {
+        // Generators read `allOf` with a discriminator as inheritance.
+        schema.extract("allOf");
+        *schema = object().with("oneOf", Node::list([reference])).merged(schema.take());
     }
-    if let Some(position) = schema.items_of("anyOf").iter().position(Node::is_null_schema) {
-        let choose = || unused_type(components, schema);
-        let name = match schema.variants() {
-            [value, _] if position == 1 && !schema.has("type") => value.target(),
-            _ => None,
-        };
-        let kind =
-            name.map_or_else(choose, |name| known.entry(name.to_owned()).or_insert_with(choose));
-        let variant = &mut schema.items_of_mut("anyOf")[position];
-        *variant = null(kind).merged(variant.extract_annotations());
-    }
+}
+
+/// Gives the `null` variant of an `anyOf` an [`unused_type`].
+fn add_type_to_null_variant(components: &Components, known: &mut NullTypes, schema: &mut Node) {
+    let Some(position) = schema.items_of("anyOf").iter().position(Node::is_null_schema) else {
+        return;
+    };
+    // If the schema is only a component or `null`, the type depends on that component alone.
+    let component = match schema.variants() {
+        [value, _] if position == 1 && !schema.has("type") => value.target(),
+        _ => None,
+    };
+    let kind = match component {
+        Some(name) => {
+            *known.entry(name.to_owned()).or_insert_with(|| unused_type(components, schema))
+        }
+        None => unused_type(components, schema),
+    };
+    let variant = &mut schema.items_of_mut("anyOf")[position];
+    *variant = null(kind).merged(variant.extract_annotations());
 }
 
 /// Returns a type that no variant has, if possible. ogen needs variants of different types.

@@ -25,13 +25,20 @@ impl Node {
     /// Removes a member of an object and returns it.
     pub(in crate::emit::openapi) fn extract(&mut self, name: &str) -> Option<Self> {
         let Self::Object(members) = self else { return None };
-        Some(members.remove(members.iter().position(|(known, _)| known == name)?).1)
+        let position = members.iter().position(|(key, _)| key == name)?;
+        let (_, value) = members.remove(position);
+        Some(value)
     }
 
     /// Removes the annotations of a schema and returns them.
     pub(in crate::emit::openapi) fn extract_annotations(&mut self) -> Self {
-        let found = ANNOTATIONS.map(|name| Some((name.to_owned(), self.extract(name)?)));
-        Self::Object(found.into_iter().flatten().collect())
+        let mut annotations = Vec::new();
+        for name in ANNOTATIONS {
+            if let Some(value) = self.extract(name) {
+                annotations.push((name.to_owned(), value));
+            }
+        }
+        Self::Object(annotations)
     }
 
     pub(in crate::emit::openapi) fn string(&self) -> Option<&str> {

@@ -45,13 +45,9 @@ fn response_bodies(components: &mut Components, objects: &mut Objects<'_>, docum
         for (status, response) in operation.members_of_mut("responses") {
             let bodies = response.members_of_mut("content").iter_mut();
             for schema in bodies.filter_map(|(_, body)| body.get_mut("schema")) {
-                if schema
-                    .items_of("anyOf")
-                    .iter()
-                    .filter(|variant| !variant.is_null_schema())
-                    .count()
-                    < 2
-                {
+                let variants = schema.items_of("anyOf").iter();
+                let body_count = variants.filter(|variant| !variant.is_null_schema()).count();
+                if body_count < 2 {
                     continue;
                 }
                 let known = named.entry(schema.to_text()).or_insert_with(|| {
@@ -81,6 +77,7 @@ fn external(
     if objects.is_empty() {
         return;
     }
+
     let variants = item.variants.iter().filter(|variant| !matches!(variant.data, Data::None));
     let null_types = &mut references::NullTypes::new();
     let mut properties = Vec::new();
@@ -88,7 +85,8 @@ fn external(
         let Some((key, mut data)) = member.members_of("properties").first().cloned() else {
             continue;
         };
-        let docs = member.string_of("description").filter(|_| is_union).unwrap_or_default();
+        // Without a union, the member is the enum's own schema, with the enum's description.
+        let docs = if is_union { member.string_of("description").unwrap_or_default() } else { "" };
         schemas.describe(&mut data, &Metadata { docs, ..Metadata::default() });
         if matches!(variant.data, Data::Fields(_)) {
             data = components.add(&variant.schema, data);
@@ -97,49 +95,62 @@ fn external(
         }
         properties.push((key, data));
     }
-    let mut merged = object().with("type", "object").with("properties", object());
-    match &properties[..] {
-        [(only, _)] => merged.set("required", Node::list([only.into()])),
-        _ => merged = merged.with("minProperties", 1).with("maxProperties", 1),
-    }
-    let merged =
-        merged.with("properties", Node::Object(properties)).with("additionalProperties", false);
+
+    let merged = exactly_one_property(properties);
     if texts.is_empty() {
         *schema = merged.merged(schema.extract_annotations());
         return;
     }
-    let texts = texts.into_iter().map(|text| (format!("{name}Unit"), text));
-    let members = texts.chain([(format!("{name}Object"), merged)]);
-    schema.set("oneOf", Node::list(members.map(|(name, member)| components.add(&name, member))));
+    let mut members = Vec::new();
+    for text in texts {
+        members.push(components.add(&format!("{name}Unit"), text));
+    }
+    members.push(components.add(&format!("{name}Object"), merged));
+    schema.set("oneOf", Node::List(members));
+}
+
+/// Returns the schema of an object that has exactly one of these properties.
+fn exactly_one_property(properties: Vec<(String, Node)>) -> Node {
+    let count = match &properties[..] {
+        [(only, _)] => object().with("required", Node::list([only.into()])),
+        _ => object().with("minProperties", 1).with("maxProperties", 1),
+    };
+    object()
+        .with("type", "object")
+        .with("properties", Node::Object(properties))
+        .merged(count)
+        .with("additionalProperties", false)
+}
+
+/// The variants of an untagged enum that have the same JSON type.
+struct TypeGroup {
+    /// The JSON type. A variant that doesn't have exactly one is alone in a group with `None`.
+    kind: Option<String>,
+    variants: Vec<Node>,
 }
 
 /// Names the struct variants of an untagged enum, and leaves one variant for each JSON type.
 fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, schema: &mut Node) {
-    let mut groups: Vec<(Option<String>, Vec<Node>)> = Vec::new();
-    let mut positions = HashMap::new();
-    for variant in &flat_variants(objects, schema) {
-        let kinds = objects.json_types(variant);
-        let kind = kinds.first().filter(|_| kinds.len() == 1).map(|kind| (*kind).to_owned());
-        let position = kind.clone().map(|kind| *positions.entry(kind).or_insert(groups.len()));
-        match position.and_then(|position| groups.get_mut(position)) {
-            Some((_, group)) => group.push(variant.clone()),
-            None => groups.push((kind, vec![variant.clone()])),
-        }
-    }
+    let groups = group_by_json_type(objects, schema);
     let is_one_group = groups.len() == 1;
+    let allows_any_value = groups.iter().any(|group| group.kind.as_deref() == Some("any"));
+
     let mut variants = Vec::new();
-    for (kind, mut group) in groups {
-        let merged = group.iter().filter(|_| group.len() > 1);
-        let read: Vec<Object> = merged.map(|variant| objects.read(variant)).collect();
-        for variant in &mut group {
-            if let Some(title) = variant.extract("title") {
-                let title = title.string().unwrap_or_default().trim_start_matches("r#");
-                *variant = components.add(&format!("{name}{title}"), variant.take());
+    for TypeGroup { kind, variants: mut group } in groups {
+        // Read the variants first, because `objects` doesn't know the components added below.
+        let read: Vec<Object> = if group.len() > 1 {
+            group.iter().map(|variant| objects.read(variant)).collect()
+        } else {
+            Vec::new()
+        };
+        name_struct_variants(components, name, &mut group);
+
+        let kind = match kind {
+            Some(kind) if group.len() > 1 && kind != "null" => kind,
+            _ => {
+                variants.push(group.swap_remove(0));
+                continue;
             }
-        }
-        let Some(kind) = kind.filter(|kind| group.len() > 1 && kind != "null") else {
-            variants.push(group.swap_remove(0));
-            continue;
         };
         let mut union = object().with("anyOf", Node::List(group.clone()));
         match &*kind {
@@ -153,11 +164,44 @@ fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, 
         }
         variants.push(components.add(&format!("{name}{}", pascal(&kind)), union));
     }
+
     if !variants.is_empty() {
         schema.set("anyOf", Node::List(variants));
     }
-    if positions.contains_key("any") {
+    if allows_any_value {
         simplify(schema, object());
+    }
+}
+
+/// Groups the variants of a union, in the order in which their JSON types first appear.
+fn group_by_json_type(objects: &mut Objects<'_>, schema: &Node) -> Vec<TypeGroup> {
+    let mut groups: Vec<TypeGroup> = Vec::new();
+    let mut positions: HashMap<String, usize> = HashMap::new();
+    for variant in flat_variants(objects, schema) {
+        let kinds: Vec<String> =
+            objects.json_types(&variant).into_iter().map(str::to_owned).collect();
+        let [kind] = &kinds[..] else {
+            groups.push(TypeGroup { kind: None, variants: vec![variant] });
+            continue;
+        };
+        if let Some(&position) = positions.get(kind) {
+            groups[position].variants.push(variant);
+        } else {
+            positions.insert(kind.clone(), groups.len());
+            groups.push(TypeGroup { kind: Some(kind.clone()), variants: vec![variant] });
+        }
+    }
+    groups
+}
+
+/// Replaces each variant that has a `title`, as struct variants do, with a reference to a new
+/// component.
+fn name_struct_variants(components: &mut Components, enum_name: &str, variants: &mut [Node]) {
+    for variant in variants {
+        if let Some(title) = variant.extract("title") {
+            let title = title.string().unwrap_or_default().trim_start_matches("r#");
+            *variant = components.add(&format!("{enum_name}{title}"), variant.take());
+        }
     }
 }
 
@@ -202,23 +246,29 @@ fn flattened_enum(
     });
     let Some((position, enum_name, discriminator)) = tagged else { return };
     let annotations = schema.extract_annotations();
+
     let mut named = Vec::new();
     for (value, target) in discriminator.members_of("mapping") {
         let part = object().with("$ref", target.clone());
-        let own = part.target().unwrap_or_default();
-        let own = own.strip_prefix(&enum_name).unwrap_or(own);
-        let key = components.free_name(&format!("{name}{own}"));
+        let target_name = part.target().unwrap_or_default();
+        let variant_name = target_name.strip_prefix(&enum_name).unwrap_or(target_name);
+        let key = components.free_name(&format!("{name}{variant_name}"));
         let docs = components.resolve(&part).clone().extract_annotations();
+
+        // The new variant is the struct, with one of the enum's variants in place of the enum.
         let mut variant = schema.clone();
         variant.items_of_mut("allOf")[position] = part;
         let merged = objects.read(&variant);
         // `nested` merges the remaining unions.
-        let mut variant =
-            if merged.has_union { variant } else { merged.into_schema() }.merged(docs);
+        if !merged.has_union {
+            variant = merged.into_schema();
+        }
+        variant = variant.merged(docs);
         variant.extract("title");
         components.set(&key, variant);
         named.push((value, key));
     }
+
     let tag = discriminator.string_of("propertyName").unwrap_or_default();
     let named = named.iter().map(|(value, key)| (value.as_str(), key.as_str()));
     *schema = one_of(tag, named).merged(annotations);
@@ -226,7 +276,8 @@ fn flattened_enum(
 
 /// Merges the unions that are a part of an object, such as a flattened `Option` or a second tag.
 fn nested(objects: &mut Objects<'_>, schema: &mut Node) {
-    if schema.items_of("allOf").len() + usize::from(schema.has("type")) > 1 {
+    let part_count = schema.items_of("allOf").len() + usize::from(schema.has("type"));
+    if part_count > 1 {
         let merged = objects.read(schema);
         if merged.has_union && !merged.properties.is_empty() {
             simplify(schema, merged.into_schema());

@@ -30,24 +30,32 @@ pub(super) fn select(used: impl IntoIterator<Item = &'static str>) -> Vec<String
     let mut pending: Vec<&str> = used.into_iter().chain(ALWAYS).collect();
     let mut selected = BTreeSet::new();
     while let Some(word) = pending.pop() {
-        if let Some(text) = by_name.get(word).filter(|_| selected.insert(word)) {
+        if let Some(text) = by_name.get(word)
+            && selected.insert(word)
+        {
             pending.extend(words(text));
         }
     }
     all.iter().filter(|text| selected.contains(name(text))).cloned().collect()
 }
 
+/// Splits the files into their top-level declarations.
 fn declarations() -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
     for paragraph in FILES.join("\n").replace('\r', "").trim_end().split("\n\n") {
-        match all.last_mut().filter(|_| paragraph.starts_with(' ')) {
-            Some(last) => last.extend(["\n\n", paragraph]),
-            None => all.push(paragraph.to_owned()),
+        // An indented paragraph follows an empty line inside a declaration.
+        if paragraph.starts_with(' ')
+            && let Some(last) = all.last_mut()
+        {
+            last.extend(["\n\n", paragraph]);
+        } else {
+            all.push(paragraph.to_owned());
         }
     }
     all
 }
 
+/// Returns the declared name: the word after the keyword, such as `function` or `const`.
 fn name(declaration: &str) -> &str {
     words(declaration).filter(|word| !["export", "async"].contains(word)).nth(1).unwrap_or_default()
 }

@@ -44,6 +44,50 @@ struct Project<'s, 'a> {
     ports: BTreeSet<u16>,
 }
 
+/// A database server that runs in a container of its own.
+struct DatabaseServer {
+    /// The suffix of the container's name.
+    name: &'static str,
+    image: &'static str,
+    url_scheme: &'static str,
+    /// The variable from which the image takes the user's password.
+    password_variable: &'static str,
+    data_folder: &'static str,
+    environment: Value,
+    health_check: Value,
+}
+
+impl DatabaseServer {
+    fn postgres() -> Self {
+        Self {
+            name: "postgres",
+            image: "postgres:17",
+            url_scheme: "postgres",
+            password_variable: "POSTGRES_PASSWORD",
+            data_folder: "/var/lib/postgresql/data",
+            environment: json!({"POSTGRES_USER": "app", "POSTGRES_DB": "app"}),
+            // The server that initialises the files listens only on a socket.
+            health_check: json!(["CMD", "pg_isready", "--host=127.0.0.1", "--username=app"]),
+        }
+    }
+
+    fn mariadb() -> Self {
+        Self {
+            name: "mariadb",
+            image: "mariadb:11.4",
+            url_scheme: "mysql",
+            password_variable: "MARIADB_PASSWORD",
+            data_folder: "/var/lib/mysql",
+            environment: json!({
+                "MARIADB_USER": "app",
+                "MARIADB_DATABASE": "app",
+                "MARIADB_RANDOM_ROOT_PASSWORD": "1",
+            }),
+            health_check: json!(["CMD", "healthcheck.sh", "--connect", "--innodb_initialized"]),
+        }
+    }
+}
+
 pub(super) fn compose(arguments: &Compose) -> Result<()> {
     let workspace = Workspace::load()?;
     let system = System::read(&workspace, None, arguments.profile.as_deref(), PROFILE)?;
@@ -67,13 +111,13 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
         secrets: Vec::new(),
         ports: BTreeSet::new(),
     };
-    let key = project.kept_secret("_gossip", GOSSIP_KEY, random::gossip_key)?;
-    let rings = project.kept_rings()?;
+    let gossip_key = project.load_or_generate_secret("_gossip", GOSSIP_KEY, random::gossip_key)?;
+    let rings = project.load_or_generate_rings()?;
     for service in &system.services {
-        project.add(service, &key, &rings)?;
+        project.add(service, &gossip_key, &rings)?;
     }
     project.add_proxy(arguments.web.as_deref())?;
-    project.warn_of_left_volumes(root);
+    project.warn_of_unused_volumes(root);
     project.write(root)?;
 
     if needs_push {
@@ -85,6 +129,7 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
 }
 
 impl<'a> Project<'_, 'a> {
+    /// Adds the container of a service, its secrets, and its database if it needs one.
     fn add(&mut self, service: &Service<'a>, gossip_key: &str, rings: &Rings) -> Result<()> {
         let workspace = self.system.workspace;
         let name = &service.name;
@@ -107,7 +152,7 @@ impl<'a> Project<'_, 'a> {
         let arguments: Variables =
             arguments.iter().map(|(key, value)| ((*key).into(), literal(value))).collect();
         let path = literal(&files::relative(&dockerfile.path, &workspace.root));
-        let published = self.publish(port);
+        let published = self.reserve_host_port(port);
         let mut container = json!({
             "image": name,
             // A public image may have the same name.
@@ -118,25 +163,26 @@ impl<'a> Project<'_, 'a> {
             "restart": "unless-stopped",
             "stop_grace_period": format!("{}s", service.termination_seconds()),
         });
-        let has_own =
+
+        let names_database =
             ["DATABASE_URL", "DB_HOST"].iter().any(|name| service.settings.value(name).is_some());
-        let database = database::preferred(service.package).filter(|_| !has_own);
-        if let Some(database) = database {
-            secret
-                .insert("DATABASE_URL".into(), self.add_database(name, database, &mut container)?);
+        if !names_database && let Some(database) = database::preferred(service.package) {
+            let url = self.add_database(name, database, &mut container)?;
+            secret.insert("DATABASE_URL".into(), url);
             // The database is new, and only the service can reach it.
             environment.entry("DB_SYNC".into()).or_insert_with(|| "apply".into());
         }
+
         service.settings.check_secret()?;
         secret.extend(settings::values(&service.settings.secret));
-        secret.extend(
-            rings.variables(&service.package.name, service.settings.value(keys::PUBLIC_KEYS))?,
-        );
+        let public_keys = service.settings.value(keys::PUBLIC_KEYS);
+        secret.extend(rings.variables(&service.package.name, public_keys)?);
         // `environment` would override `env_file`.
         environment.retain(|name, _| !secret.contains_key(name));
         service
             .settings
             .note_missing(|name| environment.contains_key(name) || secret.contains_key(name));
+
         environment.values_mut().for_each(|value| *value = literal(value));
         container["environment"] = json!(environment);
         self.document["services"][name] = container;
@@ -145,15 +191,15 @@ impl<'a> Project<'_, 'a> {
         Ok(())
     }
 
-    /// Returns the first port from `wanted` that no container has on the host.
-    fn publish(&mut self, wanted: u16) -> u16 {
+    /// Reserves the first port from `wanted` that no container has on the host.
+    fn reserve_host_port(&mut self, wanted: u16) -> u16 {
         (wanted..=u16::MAX).find(|port| self.ports.insert(*port)).unwrap_or(wanted)
     }
 
     /// Adds Traefik if a method is public. Unlike nginx, it follows a container to a new address.
     fn add_proxy(&mut self, web: Option<&str>) -> Result<()> {
         if self.table.routes.is_empty() {
-            return web.map_or(Ok(()), |_| Err(gateway::nothing_exposed()));
+            return if web.is_some() { Err(gateway::nothing_exposed()) } else { Ok(()) };
         }
         let address = |service: &Service<'_>| vec![format!("{}:{}", service.name, service.port())];
         let proxy = routes::proxy(self.system, &self.table, web, address)?;
@@ -167,7 +213,7 @@ impl<'a> Project<'_, 'a> {
         let routes = proxy.traefik();
         let mut digest = fnv::FnvHasher::default();
         digest.write(routes.as_bytes());
-        let published = self.publish(gateway::PORT);
+        let published = self.reserve_host_port(gateway::PORT);
         self.document["configs"][PROXY] = json!({"content": literal(&routes)});
         self.document["services"][PROXY] = json!({
             "image": "traefik:v3.7",
@@ -195,9 +241,9 @@ impl<'a> Project<'_, 'a> {
         database: Kind,
         container: &mut Value,
     ) -> Result<String> {
-        let (server, password_name, scheme) = match database {
-            Kind::Postgres => ("postgres", "POSTGRES_PASSWORD", "postgres"),
-            Kind::MySql => ("mariadb", "MARIADB_PASSWORD", "mysql"),
+        let server = match database {
+            Kind::Postgres => DatabaseServer::postgres(),
+            Kind::MySql => DatabaseServer::mariadb(),
             Kind::Sqlite => {
                 // A new volume gets the owner of this folder, the user of the image.
                 let volume = format!("{service}-sqlite");
@@ -207,52 +253,40 @@ impl<'a> Project<'_, 'a> {
             }
         };
         // The name has the kind of server, so that no server opens the files of another.
-        let name = format!("{service}-{server}");
+        let name = format!("{service}-{}", server.name);
         if self.system.services.iter().any(|other| other.name == name) {
             return Err(failure!(
                 "the database of {service} would have the name of the service {name}"
             )
             .help(format!("set DATABASE_URL in its .env.{}.local", self.system.profile)));
         }
-        let password = self.kept_secret(&name, password_name, random::password)?;
-        let (image, folder, environment, test) = if database == Kind::Postgres {
-            let environment = json!({"POSTGRES_USER": "app", "POSTGRES_DB": "app"});
-            // The server that initialises the files listens only on a socket.
-            let test = json!(["CMD", "pg_isready", "--host=127.0.0.1", "--username=app"]);
-            ("postgres:17", "/var/lib/postgresql/data", environment, test)
-        } else {
-            let environment = json!({
-                "MARIADB_USER": "app",
-                "MARIADB_DATABASE": "app",
-                "MARIADB_RANDOM_ROOT_PASSWORD": "1",
-            });
-            let test = json!(["CMD", "healthcheck.sh", "--connect", "--innodb_initialized"]);
-            ("mariadb:11.4", "/var/lib/mysql", environment, test)
-        };
+
+        let password =
+            self.load_or_generate_secret(&name, server.password_variable, random::password)?;
         self.document["services"][&name] = json!({
-            "image": image,
-            "environment": environment,
+            "image": server.image,
+            "environment": server.environment,
             "env_file": [private_file(&name)],
-            "volumes": [format!("{name}:{folder}")],
-            "healthcheck": {"test": test, "interval": "5s", "start_period": "2m"},
+            "volumes": [format!("{name}:{}", server.data_folder)],
+            "healthcheck": {"test": server.health_check, "interval": "5s", "start_period": "2m"},
             "restart": "unless-stopped",
         });
         self.document["volumes"][&name] = json!({});
         container["depends_on"][&name] = json!({"condition": "service_healthy"});
-        Ok(format!("{scheme}://app:{password}@{name}/app"))
+        Ok(format!("{}://app:{password}@{name}/app", server.url_scheme))
     }
 
     /// Returns the keys of the services, if they need any and the profile has none.
-    fn kept_rings(&mut self) -> Result<Rings> {
+    fn load_or_generate_rings(&mut self) -> Result<Rings> {
         let System { workspace, services, .. } = self.system;
-        let owners = services
+        let has_own_key = services
             .iter()
             .map(|service| (&*service.name, service.settings.value(keys::OWN_KEY).is_some()));
         let mut rings = Rings::default();
-        if keys::are_used(workspace) && keys::are_generated(owners)? {
+        if keys::are_used(workspace) && keys::are_generated(has_own_key)? {
             for Service { name, package, .. } in services {
-                let ring =
-                    self.kept_secret(&format!("_keys-{name}"), keys::RING, keys::new_ring)?;
+                let file = format!("_keys-{name}");
+                let ring = self.load_or_generate_secret(&file, keys::RING, keys::new_ring)?;
                 rings.0.insert(package.name.clone(), ring);
             }
         }
@@ -261,7 +295,7 @@ impl<'a> Project<'_, 'a> {
 
     /// Returns a secret that an earlier run has generated, or a new one. A database keeps its first
     /// password, so it must not change.
-    fn kept_secret(
+    fn load_or_generate_secret(
         &mut self,
         file: &str,
         name: &str,
@@ -273,15 +307,18 @@ impl<'a> Project<'_, 'a> {
             self.secrets.push((path, Variables::from([(name.to_owned(), value.clone())])));
             return Ok(value);
         }
-        let read = Files::of_file(&path, &|_| None).checked().map_err(|error| failure!("{error}"));
-        read?.entries.remove(name).map(|entry| entry.value).ok_or_else(|| {
-            failure!("{} lacks {name}", files::shown(&path))
-                .help("restore the line, or delete the file to get a new value")
-        })
+
+        let mut stored =
+            Files::of_file(&path, &|_| None).checked().map_err(|error| failure!("{error}"))?;
+        let Some(entry) = stored.entries.remove(name) else {
+            return Err(failure!("{} lacks {name}", files::shown(&path))
+                .help("restore the line, or delete the file to get a new value"));
+        };
+        Ok(entry.value)
     }
 
     /// A new driver gives a service another database, which would look like a loss of its data.
-    fn warn_of_left_volumes(&self, root: &Path) {
+    fn warn_of_unused_volumes(&self, root: &Path) {
         let text = fs::read_to_string(root.join(FILE)).unwrap_or_default();
         let earlier = doudou_build::tooling::yaml_documents(&text).unwrap_or_default();
         let volumes =
@@ -329,8 +366,9 @@ fn literal(text: &str) -> String {
 /// Quotes a value for an `env_file`.
 fn env_value(value: &str) -> String {
     let escapes = [("\\", r"\\"), ("\"", "\\\""), ("$", r"\$"), ("\n", r"\n"), ("\r", r"\r")];
-    format!(
-        "\"{}\"",
-        escapes.iter().fold(value.to_owned(), |text, (from, to)| text.replace(from, to))
-    )
+    let mut escaped = value.to_owned();
+    for (character, escape) in escapes {
+        escaped = escaped.replace(character, escape);
+    }
+    format!("\"{escaped}\"")
 }

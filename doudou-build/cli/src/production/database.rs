@@ -19,9 +19,10 @@ const DRIVERS: [(Kind, &[&str]); 3] = [
     (Kind::Sqlite, &["db-sqlite", "db", "db-bigdecimal", "db-time"]),
 ];
 
+/// Whether a package enables one of `features` in a doudou crate that is a normal dependency.
 fn links(package: &Package, features: &[&str]) -> bool {
     let crates = package.doudou_crates().filter(|dependency| dependency.kind.is_none());
-    crates.flat_map(|dependency| &dependency.features).any(|name| features.contains(&&**name))
+    crates.flat_map(|dependency| &dependency.features).any(|name| features.contains(&name.as_str()))
 }
 
 /// Returns the database that suits production best among those that a package links.
@@ -55,13 +56,9 @@ pub(super) fn warn_of_local_zone(workspace: &Workspace, package: &Package, setti
         Some(Chosen { target, .. }) => target.declaration().is_some_and(Declaration::is_local),
         None => settings.value(TIME_ZONE.about.name).is_some_and(is_local),
     };
-    let sets_zone = |folder: &Path| {
-        let text = std::fs::read_to_string(folder.join("Dockerfile")).unwrap_or_default();
-        let mut code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-        code.any(|line| line.split([' ', '\t', '=']).any(|word| word == "TZ"))
-    };
     let folders = [package.folder(), &workspace.root];
-    if is_local && settings.value("TZ").is_none() && !folders.into_iter().any(sets_zone) {
+    if is_local && settings.value("TZ").is_none() && !folders.into_iter().any(dockerfile_sets_zone)
+    {
         output::warning(format_args!(
             "{} takes the database's time zone from its process (`Local`), which is UTC in a \
              container without TZ; set DB_TIME_ZONE to the zone's name, such as \
@@ -71,8 +68,16 @@ pub(super) fn warn_of_local_zone(workspace: &Workspace, package: &Package, setti
     }
 }
 
-/// Returns the database that a container will choose, unless the profile's files don't name it
-/// completely. The variables of all files reach it as equals.
+/// Whether the Dockerfile in a folder has the word `TZ` in a line that is no comment.
+fn dockerfile_sets_zone(folder: &Path) -> bool {
+    let text = std::fs::read_to_string(folder.join("Dockerfile")).unwrap_or_default();
+    let mut code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    code.any(|line| line.split([' ', '\t', '=']).any(|word| word == "TZ"))
+}
+
+/// Returns the database that a container will choose, or `None` if the package has no driver or the
+/// profile's files don't name one completely. A container gets the variables of all files through
+/// its environment, so they have the same precedence.
 fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
     let lookup = |name: &str| {
         Ok(settings.entry(name).map(|entry| Variable {
@@ -91,11 +96,11 @@ pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
     let Some(Chosen { target, origin, conflict, .. }) = chosen(package, settings) else {
         return Ok(());
     };
-    match conflict {
-        Some(conflict) if package.has_edition() => {
+    if let Some(conflict) = conflict {
+        if package.has_edition() {
             return Err(failure!("{}: {conflict}", package.name));
         }
-        conflict => conflict.iter().for_each(output::warning),
+        output::warning(conflict);
     }
     output::line(format_args!("  the database is {target}, from {origin}"));
     Ok(())

@@ -39,19 +39,15 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
             )),
         }
     }
+
     for (service, image) in &images {
-        manifest::plan(&system, &table, service, image)?
-            .into_iter()
-            .try_for_each(manifest::Edit::save)?;
+        for edit in manifest::plan(&system, &table, service, image)? {
+            edit.save()?;
+        }
         if gitops::is_used(&system, service) {
             gitops::write(&system, &table, service)?;
         }
-        let url = service.settings.value("DATABASE_URL");
-        if database::preferred(service.package).is_some()
-            && url.map_or(service.settings.value("DB_HOST").is_none(), |url| {
-                url.starts_with("sqlite:")
-            })
-        {
+        if may_use_sqlite(service) {
             output::note(format_args!(
                 "a SQLite file would be lost with its pod: unless the secret `{}` names a database \
                  server already, set DATABASE_URL in {}",
@@ -60,6 +56,7 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
             ));
         }
     }
+
     if images.iter().all(|(service, _)| gitops::is_used(&system, service)) {
         output::line("Next: commit the manifests");
     } else {
@@ -70,6 +67,17 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
         ));
     }
     Ok(())
+}
+
+/// Whether a service has a database driver, but its profile names no database server.
+fn may_use_sqlite(service: &Service<'_>) -> bool {
+    if database::preferred(service.package).is_none() {
+        return false;
+    }
+    match service.settings.value("DATABASE_URL") {
+        Some(url) => url.starts_with("sqlite:"),
+        None => service.settings.value("DB_HOST").is_none(),
+    }
 }
 
 /// Returns the platform to build for. `None` leaves it to the builder.
@@ -85,18 +93,36 @@ fn platform(arguments: &Push, service: &Service<'_>) -> Option<String> {
 fn reference(repo: &str, prefix: Option<&str>, name: &str, tag: &str) -> Result<String> {
     let repo = repo.trim_start_matches("https://").trim_end_matches('/');
     let path = format!("{}{name}", prefix.unwrap_or_default());
-    for (flag, value, punctuation) in
-        [("-r", repo, "._-/:"), ("--pre", &path, "._-/"), ("--ver", tag, "._-")]
-    {
-        let allows_upper_case = flag == "--ver";
-        let is_letter =
-            |c: char| c.is_ascii_alphanumeric() && (allows_upper_case || !c.is_uppercase());
-        let is_allowed = |c| is_letter(c) || punctuation.contains(c);
-        if !value.starts_with(is_letter) || !value.chars().all(is_allowed) || value.contains("//") {
-            let letters = if allows_upper_case { "letters" } else { "lower-case letters" };
-            return Err(failure!("{flag}: `{value}` is not valid in the name of an image")
-                .help(format!("use {letters} and digits, with `{punctuation}` between them")));
-        }
-    }
+    check_reference_part("-r", repo, Letters::LowerCase, "._-/:")?;
+    check_reference_part("--pre", &path, Letters::LowerCase, "._-/")?;
+    check_reference_part("--ver", tag, Letters::AnyCase, "._-")?;
     Ok(format!("{repo}/{path}:{tag}"))
+}
+
+/// The letters that a part of an image reference may have.
+#[derive(Clone, Copy, PartialEq)]
+enum Letters {
+    LowerCase,
+    AnyCase,
+}
+
+/// Checks the part of an image reference that the option `flag` sets. It must begin with a letter
+/// or a digit, and may have the characters of `punctuation` after that.
+fn check_reference_part(
+    flag: &str,
+    value: &str,
+    letters: Letters,
+    punctuation: &str,
+) -> Result<()> {
+    let allows_upper_case = letters == Letters::AnyCase;
+    let is_alphanumeric =
+        |c: char| c.is_ascii_alphanumeric() && (allows_upper_case || !c.is_uppercase());
+    let is_allowed = |c| is_alphanumeric(c) || punctuation.contains(c);
+    if !value.starts_with(is_alphanumeric) || !value.chars().all(is_allowed) || value.contains("//")
+    {
+        let letters = if allows_upper_case { "letters" } else { "lower-case letters" };
+        return Err(failure!("{flag}: `{value}` is not valid in the name of an image")
+            .help(format!("use {letters} and digits, with `{punctuation}` between them")));
+    }
+    Ok(())
 }

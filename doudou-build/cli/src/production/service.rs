@@ -90,9 +90,16 @@ impl<'a> System<'a> {
             return Err(failure!("--env: `{profile}` can't be the name of a profile")
                 .help("use letters, digits, `-` and `_`, as in `staging`"));
         }
+
         let is_chosen = |package: &Package| chosen.is_none_or(|chosen| chosen.name == package.name);
         let mut packages: Vec<&Package> = workspace.services().collect();
-        packages.extend(chosen.filter(|_| !packages.iter().any(|package| is_chosen(package))));
+        // The chosen package is included even if the workspace doesn't count it as a service.
+        if let Some(chosen) = chosen
+            && packages.iter().all(|package| package.name != chosen.name)
+        {
+            packages.push(chosen);
+        }
+
         let mut services: Vec<Service<'_>> = Vec::new();
         for package in &packages {
             let name = package.name.to_lowercase().replace('_', "-").trim_matches('-').to_owned();
@@ -114,14 +121,15 @@ impl<'a> System<'a> {
             return Err(failure!("there is no profile `{profile}`")
                 .help(format!("create {file} with its settings")));
         }
+
         let system = Self { workspace, profile: profile.to_owned(), services };
         for service in system.chosen() {
             service.settings.warn();
             database::warn_of_missing_driver(service.package, &service.settings);
             database::warn_of_local_zone(workspace, service.package, &service.settings);
-            let long = service.package.folder().join(".env.production");
-            if requested.is_none() && default == PRODUCTION && long.is_file() {
-                let file = files::shown(&long);
+            let unread = service.package.folder().join(".env.production");
+            if requested.is_none() && default == PRODUCTION && unread.is_file() {
+                let file = files::shown(&unread);
                 output::warning(format_args!("{file} is read only with `--env production`"));
             }
         }
@@ -148,9 +156,11 @@ impl<'a> System<'a> {
         let peers = self.cluster(service).into_iter();
         let peers =
             output::list(peers.map(|peer| format!("{}{suffix}:{}", peer.name, peer.gossip_port())));
-        let own = service.settings.public.get("GDD_MEM_SEED").map_or("", |entry| &entry.value);
+        let of_profile =
+            service.settings.public.get("GDD_MEM_SEED").map_or("", |entry| &entry.value);
+        let lists = [listed, &peers, of_profile];
         let mut seeds = Vec::new();
-        for seed in [listed, &peers, own].iter().flat_map(|list| list.split(',')).map(str::trim) {
+        for seed in lists.iter().flat_map(|list| list.split(',')).map(str::trim) {
             if !seed.is_empty() && !seeds.contains(&seed) {
                 seeds.push(seed);
             }
@@ -221,7 +231,10 @@ impl Service<'_> {
     }
 
     pub(super) fn port(&self) -> u16 {
-        Some(self.settings.config.port).filter(|port| *port != 0).unwrap_or(Config::default().port)
+        match self.settings.config.port {
+            0 => Config::default().port,
+            port => port,
+        }
     }
 
     pub(super) fn manage_port(&self) -> Option<u16> {
@@ -229,7 +242,10 @@ impl Service<'_> {
     }
 
     pub(super) fn gossip_port(&self) -> u16 {
-        Some(self.settings.config.mem_port).filter(|port| *port != 0).unwrap_or(GOSSIP_PORT)
+        match self.settings.config.mem_port {
+            0 => GOSSIP_PORT,
+            port => port,
+        }
     }
 
     /// Returns the seconds between SIGTERM and the kill.
@@ -244,14 +260,16 @@ impl Service<'_> {
 
 /// Returns the options that select the same services and profile in another command.
 pub(super) fn options(scope: &Scope) -> String {
-    let option = |flag: &str, value: &Option<String>| {
-        value
-            .as_ref()
-            .map(|value| format!(" {flag} {}", tools::shell_word(value)))
-            .unwrap_or_default()
-    };
-    let services = if scope.all { " --all".into() } else { option("-p", &scope.selection.package) };
-    services + &option("--env", &scope.profile)
+    let mut options = String::new();
+    if scope.all {
+        options += " --all";
+    } else if let Some(package) = &scope.selection.package {
+        options += &format!(" -p {}", tools::shell_word(package));
+    }
+    if let Some(profile) = &scope.profile {
+        options += &format!(" --env {}", tools::shell_word(profile));
+    }
+    options
 }
 
 /// Rounds up to whole seconds.

@@ -56,7 +56,7 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 const EASILY_MISSED: [&str; 2] = ["GDD_MANAGE_PASS", "GDD_MEM_SEED"];
 
 /// The variables that configure this command and don't reach a service.
-const OWN: [&str; 5] =
+const COMMAND_VARIABLES: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
 pub(super) type Entries = BTreeMap<String, Entry>;
@@ -83,8 +83,8 @@ pub(super) struct Settings {
     /// The names that `.env` and `.env.local` set, and that production may need too.
     development: BTreeSet<String>,
     warnings: Vec<String>,
-    /// The first wrong value of `secret`.
-    mistake: Option<Failure>,
+    /// The error about the first wrong value of `secret`. See [`Self::check_secret`].
+    secret_error: Option<Failure>,
 }
 
 /// The place where a profile runs. Missing parts are left to kubectl and to the image builder.
@@ -95,86 +95,121 @@ pub(super) struct Destination {
     pub(super) platform: Option<String>,
 }
 
-impl Settings {
-    /// Reads the files in the package's folder, and then those in the root of the workspace.
-    pub(super) fn read(workspace: &Workspace, package: &Package, profile: &str) -> Result<Self> {
-        // The files of a root package are its own, apart from the destination.
-        let is_shared = workspace.packages.iter().all(|package| package.folder() != workspace.root);
+/// The merged content of a profile's files.
+#[derive(Default)]
+struct ProfileFiles {
+    public: Entries,
+    secret: Entries,
+    /// The `DOUDOU_*` entries, which configure this command.
+    for_command: Entries,
+    /// Whether the profile has any file.
+    exists: bool,
+    warnings: Vec<String>,
+    /// The error about the first value of a `.local` file that uses an unset variable.
+    secret_error: Option<Failure>,
+}
+
+impl ProfileFiles {
+    /// Reads the `.local` files and then the committed ones, each first in the package's folder and
+    /// then in the root of the workspace. Among the public, the secret and the command's entries,
+    /// the first assignment of a name wins.
+    fn read(workspace: &Workspace, package: &Package, profile: &str) -> Result<Self> {
+        let has_root_package =
+            workspace.packages.iter().any(|member| member.folder() == workspace.root);
         let mut folders = vec![package.folder(), &workspace.root];
         folders.dedup();
-        let [mut public, mut secret, mut own] = [(); 3].map(|()| Entries::new());
-        let mut exists = false;
-        let mut warnings = Vec::new();
-        let mut mistake = None;
+
+        let mut merged = Self::default();
         for suffix in [".local", ""] {
             let is_private = !suffix.is_empty();
-            let environment: Environment<'_> = if is_private { &dotenv::process } else { &unset };
             for folder in &folders {
                 let path = folder.join(format!(".env.{profile}{suffix}"));
-                exists |= path.is_file();
-                let file = read_file(&path, environment)?;
-                let check = |is_used: fn(&str) -> bool| {
-                    check_expansions(&path, &file, environment, is_used)
-                };
-                if is_private {
-                    check(is_own)?;
-                    mistake = mistake.or(check(|_| true).err());
-                } else {
-                    check(|_| true)?;
-                }
-                warnings.extend(file.warnings(&unset, |_| true));
+                merged.exists |= path.is_file();
+                let file =
+                    if is_private { merged.read_private(&path)? } else { read_committed(&path)? };
+                merged.warnings.extend(file.warnings(&unset, |_| true));
+
+                // The files of a root package give other packages only the `DOUDOU_*` entries.
+                let is_of_other_package = has_root_package && *folder != package.folder();
                 for (name, entry) in file.entries {
-                    warnings.extend(misspelling(&name, &entry));
-                    let entries = if is_own(&name) {
-                        &mut own
-                    } else if *folder != package.folder() && !is_shared {
+                    merged.warnings.extend(misspelling(&name, &entry));
+                    let entries = if is_for_command(&name) {
+                        &mut merged.for_command
+                    } else if is_of_other_package {
                         continue;
                     } else if is_private || is_confidential(&name, &entry.value) {
-                        &mut secret
+                        &mut merged.secret
                     } else {
-                        &mut public
+                        &mut merged.public
                     };
                     entries.entry(name).or_insert(entry);
                 }
             }
         }
+        Ok(merged)
+    }
 
-        let base = development_folder(workspace, package).join(".env");
-        let file = read_file(&base, &unset)?;
-        check_expansions(&base, &file, &unset, |name| INHERITED.contains(&name))?;
-        // A mistake in a developer's own file doesn't concern production.
-        let local = Files::of_file(&base.with_file_name(".env.local"), &unset);
-        let names = file.entries.keys().chain(local.entries.keys());
-        let development = names.filter(|name| {
-            EASILY_MISSED.contains(&name.as_str())
-                || !FOR_DEVELOPMENT.iter().any(|prefix| name.starts_with(prefix))
-        });
-        let development = development.cloned().collect();
-        let mut inherited = file.entries;
-        inherited.retain(|name, _| INHERITED.contains(&&**name) && !public.contains_key(name));
-
-        let mistake = mistake.or(parse(&[&secret]).err());
-        let config = parse(&[&public, &inherited])?;
-        let [context, namespace, platform, gateway, host] = OWN.map(|name| {
-            own.remove(name).map(|entry| entry.value).filter(|value| !value.is_empty())
-        });
-        if let Some((name, entry)) = own.first_key_value() {
-            return Err(failure!("{}: {name} is not a known variable", location(entry))
-                .help(format!("the command reads {}", output::list(OWN))));
+    /// Reads a `.local` file, which may use exported variables. An unset one is an error at once
+    /// only in a `DOUDOU_*` entry. For other entries, [`Settings::check_secret`] reports it.
+    fn read_private(&mut self, path: &Path) -> Result<Files> {
+        let environment: Environment<'_> = &dotenv::process;
+        let file = read_file(path, environment)?;
+        check_expansions(path, &file, environment, is_for_command)?;
+        if let Err(failure) = check_expansions(path, &file, environment, |_| true) {
+            self.secret_error.get_or_insert(failure);
         }
+        Ok(file)
+    }
+}
+
+impl Settings {
+    /// Reads the files in the package's folder, and then those in the root of the workspace.
+    pub(super) fn read(workspace: &Workspace, package: &Package, profile: &str) -> Result<Self> {
+        let ProfileFiles { public, secret, mut for_command, exists, warnings, secret_error } =
+            ProfileFiles::read(workspace, package, profile)?;
+
+        let base_path = development_folder(workspace, package).join(".env");
+        let base = read_file(&base_path, &unset)?;
+        check_expansions(&base_path, &base, &unset, |name| INHERITED.contains(&name))?;
+        // A mistake in a developer's own file doesn't concern production.
+        let local = Files::of_file(&base_path.with_file_name(".env.local"), &unset);
+        let names = base.entries.keys().chain(local.entries.keys());
+        let development = names.filter(|name| production_may_need(name)).cloned().collect();
+        let mut inherited = base.entries;
+        inherited
+            .retain(|name, _| INHERITED.contains(&name.as_str()) && !public.contains_key(name));
+
+        let secret_error = secret_error.or(parse(&[&secret]).err());
+        let config = parse(&[&public, &inherited])?;
+
+        let mut take = |name: &str| {
+            for_command.remove(name).map(|entry| entry.value).filter(|value| !value.is_empty())
+        };
+        let destination = Destination {
+            context: take("DOUDOU_CONTEXT"),
+            namespace: take("DOUDOU_NAMESPACE"),
+            platform: take("DOUDOU_PLATFORM"),
+        };
+        let gateway = take("DOUDOU_GATEWAY");
+        let host = take("DOUDOU_HOST").map(|host| host.to_lowercase());
+        if let Some((name, entry)) = for_command.first_key_value() {
+            return Err(failure!("{}: {name} is not a known variable", location(entry))
+                .help(format!("the command reads {}", output::list(COMMAND_VARIABLES))));
+        }
+
         Ok(Self {
             public,
             inherited,
             secret,
-            destination: Destination { context, namespace, platform },
+            destination,
             gateway,
-            host: host.map(|host| host.to_lowercase()),
+            host,
             config,
             secret_file: package.folder().join(format!(".env.{profile}.local")),
             exists,
             development,
             warnings,
-            mistake,
+            secret_error,
         })
     }
 
@@ -183,7 +218,7 @@ impl Settings {
         self.entry(name).map(|entry| &*entry.value)
     }
 
-    /// Returns the assignment of such a value.
+    /// Like [`Self::value`], but returns the whole assignment.
     pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
         let entry = [&self.secret, &self.public, &self.inherited]
             .iter()
@@ -204,11 +239,12 @@ impl Settings {
     /// Fails if a secret value is wrong. Only a command that stores the values checks them, so that
     /// a rollback works on a machine that doesn't export their variables.
     pub(super) fn check_secret(&self) -> Result<()> {
-        let copy = |failure: &Failure| Failure {
-            message: failure.message.clone(),
-            help: failure.help.clone(),
-        };
-        self.mistake.as_ref().map(copy).map_or(Ok(()), Err)
+        match &self.secret_error {
+            Some(error) => {
+                Err(Failure { message: error.message.clone(), help: error.help.clone() })
+            }
+            None => Ok(()),
+        }
     }
 
     /// Prints the warnings about the syntax and the names in the profile's files.
@@ -219,11 +255,13 @@ impl Settings {
     /// Names the variables that development has and the profile lacks. `is_provided` tells which
     /// come from elsewhere.
     pub(super) fn note_missing(&self, is_provided: impl Fn(&str) -> bool) {
-        let is_set =
-            |name| [&self.secret, &self.public].iter().any(|entries| entries.contains_key(name));
-        let mut missing: Vec<&String> = self.development.iter().collect();
-        missing.retain(|name| !is_set(*name) && !is_provided(name));
-        missing.retain(|name| !self.inherited.contains_key(*name));
+        let is_set = |name: &str| {
+            self.secret.contains_key(name)
+                || self.public.contains_key(name)
+                || self.inherited.contains_key(name)
+        };
+        let missing: Vec<&String> =
+            self.development.iter().filter(|name| !is_set(name) && !is_provided(name)).collect();
         if !missing.is_empty() {
             let secret = files::shown(&self.secret_file);
             output::note(format_args!(
@@ -247,8 +285,13 @@ pub(super) fn location(entry: &Entry) -> String {
     format!("{}:{}", files::shown(&entry.file), entry.line)
 }
 
-fn is_own(name: &str) -> bool {
+fn is_for_command(name: &str) -> bool {
     name.starts_with("DOUDOU_")
+}
+
+/// Whether production may need a variable that is set for development.
+fn production_may_need(name: &str) -> bool {
+    EASILY_MISSED.contains(&name) || !FOR_DEVELOPMENT.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// An environment without variables.
@@ -271,13 +314,22 @@ fn read_file(path: &Path, environment: Environment<'_>) -> Result<Files> {
     Files::of_file(path, environment).checked().map_err(|error| failure!("{error}"))
 }
 
-/// Refuses a value that lost its text to an unset variable: it would replace a good one.
+/// Reads a profile's committed file, which can't use exported variables.
+fn read_committed(path: &Path) -> Result<Files> {
+    let file = read_file(path, &unset)?;
+    check_expansions(path, &file, &unset, |_| true)?;
+    Ok(file)
+}
+
+/// Refuses a value that lost its text to an unset variable: it would replace a good one. Only the
+/// names that `is_used` accepts are checked.
 fn check_expansions(
     path: &Path,
     file: &Files,
     environment: Environment<'_>,
     is_used: fn(&str) -> bool,
 ) -> Result<()> {
+    // A value is empty because of an unset variable if it has text once every variable is set.
     let with_all_set = read_file(path, &|name| environment(name).or(Some("set".to_owned())))?;
     for (name, entry) in file.entries.iter().filter(|(name, _)| is_used(name)) {
         let is_lost = entry.value.is_empty()
@@ -292,24 +344,29 @@ fn check_expansions(
     Ok(())
 }
 
-/// Warns of a name that is nearly one of ours, and of any unknown `GDD_*`.
+/// Returns a warning about a name that resembles a known one, and about any unknown `GDD_*`.
 fn misspelling(name: &str, entry: &Entry) -> Option<String> {
     let known = || {
         VARIABLES
             .iter()
             .map(|variable| variable.name)
-            .chain(OWN)
+            .chain(COMMAND_VARIABLES)
             .chain(doudou_connect::settings::names())
     };
+    if is_for_command(name) || known().any(|candidate| candidate == name) {
+        return None;
+    }
+
     let upper = name.to_ascii_uppercase();
-    let is_near =
-        |candidate: &&str| upper.starts_with("GDD_") || candidate.len().abs_diff(name.len()) <= 1;
-    let meant = doudou_text::closest(&upper, known()).filter(is_near);
-    let is_wrong = known().all(|candidate| candidate != name)
-        && !is_own(name)
-        && (meant.is_some() || upper.starts_with("GDD_"));
-    let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
-    is_wrong.then(|| format!("{}: {name} is not a known variable{hint}", location(entry)))
+    let has_runtime_prefix = upper.starts_with("GDD_");
+    let hint = match doudou_text::closest(&upper, known()) {
+        Some(meant) if has_runtime_prefix || meant.len().abs_diff(name.len()) <= 1 => {
+            format!("; did you mean {meant}?")
+        }
+        None if has_runtime_prefix => String::new(),
+        _ => return None,
+    };
+    Some(format!("{}: {name} is not a known variable{hint}", location(entry)))
 }
 
 /// Parses the settings as the service will. The first layer that has a name wins.

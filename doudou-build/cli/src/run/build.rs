@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, BufReader};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 
 use serde_json::Value;
@@ -42,62 +42,76 @@ pub(super) fn build(
     for (package, binary) in targets {
         command.args(["--package", &package.id, "--bin", binary]);
     }
-    command.args(arguments.release.then_some("--release"));
+    if arguments.release {
+        command.arg("--release");
+    }
     command.args(arguments.features.iter().map(|names| format!("--features={names}")));
     // cargo stays in the terminal's process group: git may ask for a password.
     let cargo = command.stdout(Stdio::piped()).spawn();
     let mut cargo = cargo.map_err(|error| tools::not_started(&command, &error))?;
+
     let stdout = cargo.stdout.take();
     let mut inputs = Inputs::new(&workspace.root);
-    let reader =
-        thread::spawn(move || (stdout.map(|stdout| read_messages(stdout, &mut inputs)), inputs));
-    let status = loop {
-        match cargo.try_wait().context("can't wait for cargo")? {
-            Some(status) => break status,
-            None if signals::stopping() => _ = cargo.kill(),
-            None => {}
-        }
-        thread::sleep(POLL_INTERVAL);
-    };
+    let reader = thread::spawn(move || {
+        let messages = stdout.map(|stdout| read_messages(stdout, &mut inputs));
+        (messages.unwrap_or_default(), inputs)
+    });
+    let status = wait_for(&mut cargo)?;
     let (messages, mut inputs) =
         reader.join().map_err(|_| failure!("can't read cargo's output"))?;
-    let messages = messages.unwrap_or_default();
     if !status.success() && messages.errors == 0 {
         // Cargo doesn't report the inputs of a build script that failed.
         inputs
             .packages
             .extend(workspace.packages.iter().map(|package| package.folder().to_owned()));
     }
-    let executables = executables(targets, &messages, status.success());
-    executables.iter().flatten().for_each(|executable| inputs.read_rule(executable));
+    let executables: Result<Vec<PathBuf>> = if status.success() {
+        targets.iter().map(|(package, binary)| messages.executable(package, binary)).collect()
+    } else {
+        Err(messages.failure())
+    };
+    if let Ok(executables) = &executables {
+        for executable in executables {
+            inputs.read_rule(executable);
+        }
+    }
     Ok(Build { executables, inputs })
 }
 
-fn executables(
-    targets: &[(&Package, &str)],
-    messages: &Messages,
-    has_succeeded: bool,
-) -> Result<Vec<PathBuf>> {
-    if !has_succeeded {
-        let help =
-            messages.lacks_methods.then(|| "`doudou generate` adds the missing methods".into());
-        return Err(match messages.errors {
-            0 => failure!("the build failed"),
-            n => {
-                Failure { help, ..failure!("the build failed with {}", output::count(n, "error")) }
-            }
-        });
+/// Waits until cargo has ended. A stop signal kills it.
+fn wait_for(cargo: &mut Child) -> Result<ExitStatus> {
+    loop {
+        if let Some(status) = cargo.try_wait().context("can't wait for cargo")? {
+            return Ok(status);
+        }
+        if signals::stopping() {
+            let _ = cargo.kill();
+        }
+        thread::sleep(POLL_INTERVAL);
     }
-    let executable = |(package, binary): &(&Package, &str)| {
-        let mut built = messages.executables.iter();
-        built
-            .find(|artifact| {
-                artifact["package_id"] == package.id && artifact["target"]["name"] == *binary
-            })
-            .and_then(|artifact| artifact["executable"].as_str().map(PathBuf::from))
-            .ok_or_else(|| failure!("cargo built no binary `{binary}`"))
-    };
-    targets.iter().map(executable).collect()
+}
+
+impl Messages {
+    /// Returns the path of a binary that the build has produced.
+    fn executable(&self, package: &Package, binary: &str) -> Result<PathBuf> {
+        let artifact = self.executables.iter().find(|artifact| {
+            artifact["package_id"] == package.id && artifact["target"]["name"] == binary
+        });
+        let path = artifact.and_then(|artifact| artifact["executable"].as_str());
+        path.map(PathBuf::from).ok_or_else(|| failure!("cargo built no binary `{binary}`"))
+    }
+
+    /// Returns the error for a build that has failed.
+    fn failure(&self) -> Failure {
+        if self.errors == 0 {
+            return failure!("the build failed");
+        }
+        let failure = failure!("the build failed with {}", output::count(self.errors, "error"));
+        if self.lacks_methods {
+            return failure.help("`doudou generate` adds the missing methods");
+        }
+        failure
+    }
 }
 
 /// Prints the compiler's diagnostics as they arrive.

@@ -42,22 +42,26 @@ impl Cluster {
     /// Makes a process the service's next node. All other nodes are its seeds, so of two that
     /// start together, the later one joins the earlier one at once.
     pub(super) fn configure(&self, service: &str, command: &mut Command) {
-        let own = &self.next[service];
-        let (host, port) = own.rsplit_once(':').unwrap_or_default();
+        let address = &self.next[service];
+        let (host, port) = address.rsplit_once(':').unwrap_or_default();
         let all = self.nodes.values().chain(self.next.values());
-        let seeds: Vec<&str> = all.filter(|address| *address != own).map(String::as_str).collect();
+        let seeds: Vec<&str> = all.filter(|other| *other != address).map(String::as_str).collect();
+        // A space is an empty list; an empty value would select the seeds of `.env`.
+        let seeds = if seeds.is_empty() { " ".to_owned() } else { seeds.join(",") };
         command.envs([
             ("GDD_MODE", "micro"),
             ("GDD_MANAGE_ENABLE", "on"),
             ("GDD_MEM_HOST", host.trim_matches(['[', ']'])),
             ("GDD_MEM_PORT", port),
-            // A space is an empty list; an empty value would select the seeds of `.env`.
-            ("GDD_MEM_SEED", &format!("{:1}", seeds.join(","))),
+            ("GDD_MEM_SEED", seeds.as_str()),
         ]);
     }
 
     /// Records the end of a start. After a failure, the former node is still the service's.
     pub(super) fn finish(&mut self, service: &str, is_ready: bool) {
-        self.nodes.extend(self.next.remove_entry(service).filter(|_| is_ready));
+        let Some(address) = self.next.remove(service) else { return };
+        if is_ready {
+            self.nodes.insert(service.to_owned(), address);
+        }
     }
 }

@@ -27,18 +27,28 @@ pub(super) struct Inputs {
 
 impl Inputs {
     pub(super) fn new(root: &Path) -> Self {
-        let (paths, packages, local) = Default::default();
-        Self { paths, packages, lock: None, written: Vec::new(), root: root.to_owned(), local }
+        Self {
+            paths: BTreeSet::new(),
+            packages: BTreeSet::new(),
+            lock: None,
+            written: Vec::new(),
+            root: root.to_owned(),
+            local: BTreeMap::new(),
+        }
     }
 
     /// Reads one of cargo's JSON messages.
     pub(super) fn read(&mut self, message: &Value) {
-        self.lock = self.lock.or_else(|| stamp(&self.root.join("Cargo.lock")));
+        if self.lock.is_none() {
+            self.lock = stamp(&self.root.join("Cargo.lock"));
+        }
         let Some(id) = message["package_id"].as_str().filter(|id| id.starts_with("path+")) else {
             return;
         };
         if let Some(manifest) = message["manifest_path"].as_str().map(Path::new) {
-            self.local.extend(manifest.parent().map(|folder| (id.to_owned(), folder.to_owned())));
+            if let Some(folder) = manifest.parent() {
+                self.local.insert(id.to_owned(), folder.to_owned());
+            }
             self.paths.insert(manifest.to_owned());
         }
         if let Some(out_dir) = message["out_dir"].as_str() {
@@ -57,10 +67,12 @@ impl Inputs {
     /// its last message.
     pub(super) fn read_rule(&mut self, executable: &Path) {
         let rule = fs::read_to_string(executable.with_extension("d")).unwrap_or_default();
-        let inputs = rule.split_once(": ").unwrap_or_default().1.replace("\\ ", "\0");
-        inputs
-            .split_ascii_whitespace()
-            .for_each(|input| self.add(input.replace('\0', " ").as_ref()));
+        let Some((_target, inputs)) = rule.split_once(": ") else { return };
+        // A space in a path is escaped. While the list is split, NUL stands in for it.
+        let inputs = inputs.replace("\\ ", "\0");
+        for input in inputs.split_ascii_whitespace() {
+            self.add(Path::new(&input.replace('\0', " ")));
+        }
     }
 
     /// Reads what a build script printed. The rule has these files too, but only after a success.
@@ -71,17 +83,23 @@ impl Inputs {
         let output = String::from_utf8_lossy(&output);
         let instructions = output.lines().filter_map(|line| line.strip_prefix("cargo:"));
         // The generator dates the inputs that it writes to the start of the script.
-        let start = stamp(&file.with_file_name("invoked.timestamp")).map(|stamp| stamp.modified);
+        let script_start =
+            stamp(&file.with_file_name("invoked.timestamp")).map(|stamp| stamp.modified);
         let mut names_inputs = false;
         for instruction in instructions.map(|instruction| instruction.trim_start_matches(':')) {
             names_inputs |= instruction.starts_with("rerun-if-");
             if let Some(path) = instruction.strip_prefix("rerun-if-changed=") {
                 let path = folder.join(path.trim());
-                let written = stamp(&path).filter(|stamp| Some(stamp.modified) == start);
-                self.written.extend(files::absolute(&path).ok().zip(written));
+                if let Some(stamp) = stamp(&path)
+                    && Some(stamp.modified) == script_start
+                    && let Ok(absolute) = files::absolute(&path)
+                {
+                    self.written.push((absolute, stamp));
+                }
                 self.add(&path);
             }
         }
+        // Without such an instruction, cargo runs the script after any change in its package.
         if !names_inputs {
             self.packages.insert(folder);
         }
@@ -90,12 +108,13 @@ impl Inputs {
     /// Adds the files that an error is in, and one that the compiler couldn't read.
     fn read_error(&mut self, error: &Value) {
         let spans = error["spans"].as_array().into_iter().flatten();
-        spans
-            .filter_map(|span| span["file_name"].as_str())
-            .for_each(|file| self.add(file.as_ref()));
-        let missing =
-            error["message"].as_str().and_then(|message| message.strip_prefix("couldn't read `"));
-        if let Some((path, _)) = missing.and_then(|rest| rest.split_once("`: ")) {
+        for file in spans.filter_map(|span| span["file_name"].as_str()) {
+            self.add(file.as_ref());
+        }
+        if let Some(message) = error["message"].as_str()
+            && let Some(rest) = message.strip_prefix("couldn't read `")
+            && let Some((path, _)) = rest.split_once("`: ")
+        {
             self.add(path.as_ref());
         }
     }

@@ -89,6 +89,7 @@ fn run_session(arguments: &Run) -> Result<End> {
 }
 
 impl Session<'_> {
+    /// Builds and starts the services, and waits until one ends or a signal arrives.
     fn once(&mut self) -> Result<()> {
         self.build()?;
         self.front.read()?;
@@ -107,21 +108,14 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Runs the services, and replaces them after each change until the session ends.
     fn watch(&mut self) -> End {
         self.update(true);
         if !signals::stopping() {
             output::status("watching for changes; Ctrl-C stops");
         }
         while !signals::stopping() {
-            for index in 0..self.services.len() {
-                if let Some(status) = self.services[index].exited() {
-                    self.front.publish(&self.services);
-                    let name = self.services[index].name();
-                    output::alert(format!(
-                        "{name} ended ({status}); it starts again at the next change"
-                    ));
-                }
-            }
+            self.report_exits();
             let began = Instant::now();
             let Some(changed) = self.watcher.changes() else {
                 sleep(watch::pause_after(began.elapsed()));
@@ -136,18 +130,34 @@ impl Session<'_> {
         End::Stopped
     }
 
+    /// Reports the services that have ended by themselves, and stops routing requests to them.
+    fn report_exits(&mut self) {
+        for index in 0..self.services.len() {
+            if let Some(status) = self.services[index].exited() {
+                self.front.publish(&self.services);
+                let name = self.services[index].name();
+                output::alert(format!(
+                    "{name} ended ({status}); it starts again at the next change"
+                ));
+            }
+        }
+    }
+
     /// Whether a service was added or removed, or has another version or binary. An invalid
     /// manifest is left to the build, which reports it.
     fn is_outdated(&self) -> bool {
         let Ok(workspace) = Workspace::load() else { return false };
         let Ok(packages) = select(&workspace, self.arguments) else { return false };
-        let target = |package: &&'_ Package| {
-            Ok((package.id.clone(), package.binary(self.arguments.bin.as_deref())?.to_owned()))
-        };
-        let first = self.services.iter().filter(|service| service.replica == 1);
-        let running = first.map(|service| (service.package.id.clone(), service.binary.to_owned()));
-        let wanted: Result<Vec<_>> = packages.iter().map(target).collect();
-        wanted.is_ok_and(|wanted| !running.eq(wanted))
+        let mut wanted = Vec::new();
+        for package in packages {
+            let Ok(binary) = package.binary(self.arguments.bin.as_deref()) else { return false };
+            wanted.push((&package.id, binary));
+        }
+
+        let first_replicas = self.services.iter().filter(|service| service.replica == 1);
+        let running: Vec<_> =
+            first_replicas.map(|service| (&service.package.id, service.binary)).collect();
+        running != wanted
     }
 
     fn react(&mut self, changed: &BTreeSet<PathBuf>) {
@@ -168,33 +178,24 @@ impl Session<'_> {
     fn update(&mut self, needs_build: bool) {
         let began = Instant::now();
         let was_running = self.services.iter().any(Service::is_running);
-        let report = |failure, still_running| {
-            if !signals::stopping() {
-                output::failure(&failure);
-                output::alert(if still_running {
-                    "not reloaded; the old process keeps answering"
-                } else {
-                    "not started; waiting for a change"
-                });
-            }
-        };
         if (needs_build || !self.services.iter().all(Service::is_built))
             && let Err(failure) = self.build()
         {
-            return report(failure, was_running);
+            return report_failure(&failure, was_running);
         }
         if let Err(failure) = self.front.read() {
-            return report(failure, was_running);
+            return report_failure(&failure, was_running);
         }
         if !self.services.iter().any(|service| service.outdated) {
             return output::status("no program changed");
         }
+
         let reloaded = self.start_outdated(|failure, still_running| {
-            report(failure, still_running);
+            report_failure(&failure, still_running);
             Ok(())
         });
         let reloaded = reloaded.unwrap_or_else(|failure| {
-            report(failure, was_running);
+            report_failure(&failure, was_running);
             Vec::new()
         });
         self.watcher.forget_changes_of_services();
@@ -229,36 +230,39 @@ impl Session<'_> {
         let outdated: Vec<_> =
             self.services.iter_mut().filter(|service| service.outdated).collect();
         if let Some(cluster) = &mut self.cluster {
-            outdated
-                .iter()
-                .try_for_each(|service| cluster.reserve(service.name(), service.host()))?;
+            for service in &outdated {
+                cluster.reserve(service.name(), service.host())?;
+            }
         }
         let start = |service: &mut Service<'_>| service.start(self.cluster.as_ref(), &rings);
         let mut starting: Vec<_> =
             outdated.into_iter().map(|service| (start(service), service)).collect();
+
         // A start that hangs must not block the edit that repairs it.
         let edited = || !self.arguments.once && self.watcher.has_changes();
         let mut ready = Vec::new();
         while !starting.is_empty() {
             sleep(POLL_INTERVAL);
             for (start, service) in std::mem::take(&mut starting) {
-                let name = &service.name().to_owned();
-                let state =
-                    start.and_then(|mut start| Ok((start.process.is_ready(name, &edited)?, start)));
-                match state {
-                    Ok((false, start)) => {
-                        starting.push((Ok(start), service));
-                        continue;
-                    }
-                    Ok((true, start)) => {
+                let name = service.name().to_owned();
+                let polled = start.and_then(|mut start| {
+                    let is_ready = start.process.is_ready(&name, &edited)?;
+                    Ok((start, is_ready))
+                });
+                match polled {
+                    Ok((start, is_ready)) => {
+                        if !is_ready {
+                            starting.push((Ok(start), service));
+                            continue;
+                        }
                         service.finish(start);
                         ready.push(name.clone());
                     }
                     Err(failure) => failed(failure, service.is_running())?,
                 }
-                self.cluster
-                    .iter_mut()
-                    .for_each(|cluster| cluster.finish(name, ready.contains(name)));
+                if let Some(cluster) = &mut self.cluster {
+                    cluster.finish(&name, ready.contains(&name));
+                }
             }
         }
         self.front.publish(&self.services);
@@ -273,4 +277,18 @@ impl Session<'_> {
             (None, _) => {}
         }
     }
+}
+
+/// Prints the failure of a build or a start. `still_running` says whether an old process answers.
+fn report_failure(failure: &Failure, still_running: bool) {
+    // A signal also ends builds and starts. Those are not failures.
+    if signals::stopping() {
+        return;
+    }
+    output::failure(failure);
+    output::alert(if still_running {
+        "not reloaded; the old process keeps answering"
+    } else {
+        "not started; waiting for a change"
+    });
 }

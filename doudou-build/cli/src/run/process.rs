@@ -55,7 +55,7 @@ impl Process {
         if let Some(status) = self.exited() {
             return Err(failure!("{name} ended before it was ready ({status})"));
         }
-        if signals::stopping() || self.is_slow && edited() {
+        if signals::stopping() || (self.is_slow && edited()) {
             return Err(failure!("the start of {name} was cancelled"));
         }
         if !self.is_slow && self.began.elapsed() > SLOW_START_THRESHOLD {
@@ -69,11 +69,11 @@ impl Process {
     pub(super) fn exited(&mut self) -> Option<ExitStatus> {
         let status = self.group.child.try_wait().ok()??;
         // The last lines explain the exit. The wait is limited: a child may hold the pipe open.
-        let logger = self.logger.take();
-        let until = Instant::now() + Duration::from_secs(1);
-        while logger.as_ref().is_some_and(|logger| !logger.is_finished()) && Instant::now() < until
-        {
-            sleep(POLL_INTERVAL);
+        if let Some(logger) = self.logger.take() {
+            let deadline = Instant::now() + Duration::from_secs(1);
+            while !logger.is_finished() && Instant::now() < deadline {
+                sleep(POLL_INTERVAL);
+            }
         }
         Some(status)
     }
@@ -82,10 +82,11 @@ impl Process {
 /// Stops processes concurrently. They are killed after their grace time, or at a second Ctrl-C.
 pub(super) fn stop(mut processes: Vec<Process>) {
     let began = Instant::now();
-    let are_stopping = SHARES_CTRL_C && signals::stopping();
-    if !are_stopping {
+    let have_received_ctrl_c = SHARES_CTRL_C && signals::stopping();
+    if !have_received_ctrl_c {
         processes.iter_mut().for_each(|process| process.group.terminate());
     }
+    // Dropping a process kills it.
     while !processes.is_empty() && !signals::forced() {
         sleep(POLL_INTERVAL);
         processes

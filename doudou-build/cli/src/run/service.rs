@@ -44,8 +44,23 @@ pub(super) struct Service<'a> {
     home: Home,
     /// The last successful build.
     program: Option<Rc<Program>>,
-    running: Option<(Process, Rc<Program>)>,
+    running: Option<Running>,
     starts: u32,
+}
+
+/// The process that serves requests.
+struct Running {
+    process: Process,
+    /// Keeps the copy of its executable from being deleted.
+    _program: Rc<Program>,
+}
+
+/// One of the processes to run for a package.
+struct Replica {
+    package_index: usize,
+    /// The number among the package's replicas, from 1.
+    number: u8,
+    name: String,
 }
 
 /// A process that is not ready yet, with everything that replaces the service's state once it is.
@@ -79,19 +94,27 @@ impl Listener {
     }
 }
 
-/// Lists each process with the index of its package, its number and its name. The further replicas
-/// come last, so that they don't change the ports of the others.
-fn replicas(packages: &[&Package], arguments: &Run) -> Result<Vec<(usize, u8, String)>> {
+/// Lists the processes to run. The further replicas come last, so that they don't change the ports
+/// of the others.
+fn replicas(packages: &[&Package], arguments: &Run) -> Result<Vec<Replica>> {
     let names: Vec<_> = packages.iter().map(|package| package.name.clone()).collect();
-    let mut all: Vec<_> = (0..).zip(&names).map(|(index, name)| (index, 1, name.clone())).collect();
-    for (name, count) in arguments.front.replicas.clone().into_iter().collect::<BTreeMap<_, _>>() {
-        let index = names.iter().position(|known| *known == name).ok_or_else(|| {
-            failure!("--replicas: there is no service `{name}`")
-                .help(format!("choose one of: {}", names.join(", ")))
-        })?;
-        all.extend((2..=count.get()).map(|number| (index, number, format!("{name}#{number}"))));
+    let mut replicas = Vec::new();
+    for (package_index, name) in names.iter().enumerate() {
+        replicas.push(Replica { package_index, number: 1, name: name.clone() });
     }
-    Ok(all)
+
+    // If `--replicas` names a service twice, the last number counts.
+    let counts: BTreeMap<_, _> = arguments.front.replicas.iter().cloned().collect();
+    for (name, count) in counts {
+        let Some(package_index) = names.iter().position(|known| *known == name) else {
+            return Err(failure!("--replicas: there is no service `{name}`")
+                .help(format!("choose one of: {}", names.join(", "))));
+        };
+        for number in 2..=count.get() {
+            replicas.push(Replica { package_index, number, name: format!("{name}#{number}") });
+        }
+    }
+    Ok(replicas)
 }
 
 impl<'a> Service<'a> {
@@ -107,14 +130,14 @@ impl<'a> Service<'a> {
         let wanted = |config: &Config| arguments.port.unwrap_or(config.port);
         let mut reserved: BTreeSet<u16> = configs.iter().map(wanted).collect();
         let replicas = replicas(packages, arguments)?;
-        let width = replicas.iter().map(|(.., name)| name.len()).max().unwrap_or(0);
+        let width = replicas.iter().map(|replica| replica.name.len()).max().unwrap_or(0);
         let mut services: Vec<Self> = Vec::new();
-        for (index, replica, name) in replicas {
-            let package = packages[index];
-            let config = configs[index].clone();
+        for Replica { package_index, number: replica, name } in replicas {
+            let package = packages[package_index];
+            let config = configs[package_index].clone();
             let binary = package.binary(arguments.bin.as_deref())?;
-            if let Some(other) =
-                services.iter().find(|other| other.binary == binary && replica == 1)
+            if replica == 1
+                && let Some(other) = services.iter().find(|other| other.binary == binary)
             {
                 return Err(failure!(
                     "{} and {} both build `{binary}`",
@@ -134,7 +157,7 @@ impl<'a> Service<'a> {
                 binary,
                 outdated: true,
                 arguments,
-                log_prefix: arguments.all.then(|| format!("{name:width$}")),
+                log_prefix: if arguments.all { Some(format!("{name:width$}")) } else { None },
                 replica,
                 name,
                 listener: Listener::bind(&config.host, port)?,
@@ -171,12 +194,12 @@ impl<'a> Service<'a> {
     }
 
     pub(super) fn take_process(&mut self) -> Option<Process> {
-        self.running.take().map(|(process, _)| process)
+        self.running.take().map(|running| running.process)
     }
 
     /// Returns the exit status, once, if the process has ended by itself.
     pub(super) fn exited(&mut self) -> Option<ExitStatus> {
-        let status = self.running.as_mut()?.0.exited()?;
+        let status = self.running.as_mut()?.process.exited()?;
         self.running = None;
         self.outdated = true;
         Some(status)
@@ -209,12 +232,15 @@ impl<'a> Service<'a> {
         // A port of the settings belongs to the first replica.
         if self.replica > 1 {
             config.port = self.listener.port;
-            config.manage_port = config.manage_port.and(Some(0));
+            if config.manage_port.is_some() {
+                config.manage_port = Some(0);
+            }
         }
-        let announced = self.is_running().then(|| self.url(self.listener.port));
+        let announced = if self.is_running() { Some(self.url(self.listener.port)) } else { None };
         let moved = self.rebind(&config)?;
 
-        // Only the service's port can be shared. Its connections wait during the gap.
+        // Two processes can share only the service's port, so with any other fixed port the old one
+        // must stop first. Connections wait during the gap.
         let fixed_gossip = cluster.is_none() && config.mode == Mode::Micro && config.mem_port != 0;
         let fixed_pages = config.manage_enable && config.manage_port.is_some_and(|port| port != 0);
         if fixed_gossip || fixed_pages || !SHARES_SOCKET {
@@ -225,9 +251,11 @@ impl<'a> Service<'a> {
         let listener = moved.as_ref().unwrap_or(&self.listener);
         let path = self.home.install(&program.path).context(format_args!("can't copy {name}"))?;
         let mut command = self.command(&path, listener.port, &config);
-        let read = |name| doudou_rt::config::try_var(name).ok()?;
-        if let [None, listed] = self.package.in_folder(|| [OWN_KEY, PUBLIC_KEYS].map(read))? {
-            command.envs(rings.variables(&self.package.name, listed.as_deref())?);
+        let read = |name: &str| doudou_rt::config::try_var(name).ok().flatten();
+        let (own_key, public_keys) =
+            self.package.in_folder(|| (read(OWN_KEY), read(PUBLIC_KEYS)))?;
+        if own_key.is_none() {
+            command.envs(rings.variables(&self.package.name, public_keys.as_deref())?);
         }
         if let Some(cluster) = cluster {
             cluster.configure(name, &mut command);
@@ -245,7 +273,7 @@ impl<'a> Service<'a> {
     pub(super) fn finish(&mut self, start: Start) {
         let Start { process, program, config, moved, announced } = start;
         self.stop();
-        self.running = Some((process, program));
+        self.running = Some(Running { process, _program: program });
         self.config = config;
         self.outdated = false;
         if let Some(listener) = moved {
@@ -258,8 +286,8 @@ impl<'a> Service<'a> {
     }
 
     fn stop(&mut self) {
-        if let Some((process, _program)) = self.running.take() {
-            process::stop(vec![process]);
+        if let Some(running) = self.running.take() {
+            process::stop(vec![running.process]);
         }
     }
 
@@ -283,15 +311,15 @@ impl<'a> Service<'a> {
         command.args(&self.arguments.arguments).current_dir(self.package.folder());
         // With a delay, the old code would keep answering some requests.
         command.env("GDD_SHUTDOWN_DELAY", "0s").env("GDD_PORT", port.to_string());
-        command.envs(
-            config.manage_port.filter(|_| self.replica > 1).map(|_| ("GDD_MANAGE_PORT", "0")),
-        );
+        if self.replica > 1 && config.manage_port.is_some() {
+            command.env("GDD_MANAGE_PORT", "0");
+        }
         if self.starts > 1 || self.arguments.all {
             command.env("GDD_BANNER", "off");
         }
         // A node can't join while the old process holds its name.
         let is_node = config.mode == Mode::Micro;
-        if self.arguments.all || is_node && config.mem_name.is_empty() {
+        if self.arguments.all || (is_node && config.mem_name.is_empty()) {
             let name = format!("{:.45}-{port}-{}", self.package.name, self.starts);
             // Another machine may run the same service on the same port.
             command.env("GDD_MEM_NAME", name).env("GDD_MEM_ON_CONFLICT", "suffix");
@@ -310,7 +338,9 @@ impl<'a> Service<'a> {
     /// Returns the URL of the management pages, if they are served on a known port.
     pub(super) fn pages(&self) -> Option<String> {
         let port = self.config.manage_port.unwrap_or(self.listener.port);
-        (self.is_running() && self.config.manage_enable && port != 0)
-            .then(|| format!("{}/go-doudou", self.url(port)))
+        if !self.is_running() || !self.config.manage_enable || port == 0 {
+            return None;
+        }
+        Some(format!("{}/go-doudou", self.url(port)))
     }
 }

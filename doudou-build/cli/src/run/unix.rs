@@ -19,13 +19,15 @@ pub(super) const SHARES_SOCKET: bool = true;
 pub(super) const SHARES_CTRL_C: bool = false;
 
 pub(super) fn stop_signals() -> io::Result<Vec<unix::Signal>> {
-    let hangup = (!ignores_hangup()).then(SignalKind::hangup);
-    let kinds = [SignalKind::interrupt(), SignalKind::terminate()].into_iter().chain(hangup);
-    kinds.map(unix::signal).collect()
+    let mut kinds = vec![SignalKind::interrupt(), SignalKind::terminate()];
+    if !ignores_hangup() {
+        kinds.push(SignalKind::hangup());
+    }
+    kinds.into_iter().map(unix::signal).collect()
 }
 
-/// Whether SIGHUP is ignored, as under `nohup`. Reading that directly needs `unsafe`, but a child
-/// inherits it: this one survives its own signal only then.
+/// Whether SIGHUP is ignored, as under `nohup`. Reading that directly needs `unsafe`. But a child
+/// inherits the setting, so a shell that sends SIGHUP to itself survives only if it is ignored.
 fn ignores_hangup() -> bool {
     let status =
         Command::new("/bin/sh").args(["-c", "kill -s HUP $$"]).stdin(Stdio::null()).status();

@@ -31,29 +31,32 @@ pub(in crate::production) fn build(
     warn_of_configuration(workspace)?;
     warn_of_windows_paths(workspace)?;
     let takes_inputs = dockerfiles.iter().any(Dockerfile::takes_inputs);
-    let inputs = takes_inputs.then(|| Inputs::gather(workspace)).transpose()?;
-    let folder = inputs.as_ref().and_then(|inputs| inputs.workspace.clone());
+    // The inputs stay in the build context until this value is dropped.
+    let inputs = if takes_inputs { Some(Inputs::gather(workspace)?) } else { None };
+    let workspace_in_image = inputs.as_ref().and_then(|inputs| inputs.workspace.as_deref());
 
     let current = files::current_dir()?;
     for (service, dockerfile) in system.chosen().zip(&dockerfiles) {
-        let mut options = vec![("-t", service.name.clone())];
+        let mut words = vec!["-t".to_owned(), service.name.clone()];
         if dockerfile.path != workspace.root.join("Dockerfile") {
-            options.push(("-f", files::relative(&dockerfile.path, &current)));
+            words.extend(["-f".to_owned(), files::relative(&dockerfile.path, &current)]);
         }
-        options.extend(platform(service).map(|platform| ("--platform", platform)));
-        let mut arguments = dockerfile.arguments(workspace, service)?;
-        let folder = folder.clone().filter(|_| dockerfile.takes("WORKSPACE"));
-        arguments.extend(folder.map(|folder| ("WORKSPACE", folder)));
-        options.extend(
-            arguments.iter().map(|(name, value)| ("--build-arg", format!("{name}={value}"))),
-        );
-        options.extend(
-            checkout_context(dockerfile, service)?.map(|context| ("--build-context", context)),
-        );
+        if let Some(platform) = platform(service) {
+            words.extend(["--platform".to_owned(), platform]);
+        }
+        for (name, value) in dockerfile.arguments(workspace, service)? {
+            words.extend(["--build-arg".to_owned(), format!("{name}={value}")]);
+        }
+        if let Some(folder) = workspace_in_image
+            && dockerfile.takes("WORKSPACE")
+        {
+            words.extend(["--build-arg".to_owned(), format!("WORKSPACE={folder}")]);
+        }
+        if let Some(context) = checkout_context(dockerfile, service)? {
+            words.extend(["--build-context".to_owned(), context]);
+        }
+        words.push(files::relative(&workspace.root, &current));
 
-        let words = options.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
-        let words: Vec<String> =
-            words.chain([files::relative(&workspace.root, &current)]).collect();
         engine.build(&words).map_err(|failure| {
             let help = failure.help.or_else(|| unreachable_input(workspace, dockerfile));
             Failure { help, ..failure }
@@ -66,29 +69,43 @@ pub(in crate::production) fn build(
 /// Locked versions stay.
 pub(in crate::production) fn update_lock_file(workspace: &Workspace) -> Result<()> {
     let modified = |path: PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
-    let locked = modified(workspace.root.join("Cargo.lock"));
+    let lock_modified = modified(workspace.root.join("Cargo.lock"));
     let cargo = CargoFiles::read(workspace)?;
     let outside = outside::find(workspace, &cargo)?;
-    // After a merge or a checkout, the times say little.
-    let is_locked = |name: &String| cargo.locked().any(|package| package.name == name);
-    let is_complete = workspace.packages.iter().all(|member| {
-        cargo
-            .locked()
-            .any(|package| package.name == member.name && package.version == member.version)
-            && member.dependencies.iter().all(|dependency| is_locked(&dependency.name))
-    });
+
     let members = workspace.packages.iter().map(Package::folder).chain([&*workspace.root]);
     let mut folders = members.chain(outside.folders());
-    if !is_complete || folders.any(|folder| modified(folder.join("Cargo.toml")) >= locked) {
-        let updated = tools::capture(Command::new("cargo").args(["update", "--workspace"]));
-        // After a failure, an existing lock file may still be right, except that of `doudou new`.
-        let is_seed = cargo.locked().next().is_some()
-            && !workspace.packages.iter().any(|member| is_locked(&member.name));
-        if locked.is_none() || is_seed {
-            updated?;
-        }
+    // After a merge or a checkout, modification times say little, so the content is checked too.
+    let is_outdated = !locks_all_members(workspace, &cargo)
+        || folders.any(|folder| modified(folder.join("Cargo.toml")) >= lock_modified);
+    if !is_outdated {
+        return Ok(());
+    }
+
+    let updated = tools::capture(Command::new("cargo").args(["update", "--workspace"]));
+    // After a failure, an existing lock file may still be right. The exception is the one that
+    // `doudou new` writes, which lists no member.
+    let is_from_template = cargo.locked().next().is_some()
+        && !workspace.packages.iter().any(|member| is_locked(&cargo, &member.name));
+    if lock_modified.is_none() || is_from_template {
+        updated?;
     }
     Ok(())
+}
+
+/// Whether the lock file has each member in its current version, and each of its dependencies.
+fn locks_all_members(workspace: &Workspace, cargo: &CargoFiles) -> bool {
+    workspace.packages.iter().all(|member| {
+        let has_member = cargo
+            .locked()
+            .any(|package| package.name == member.name && package.version == member.version);
+        has_member
+            && member.dependencies.iter().all(|dependency| is_locked(cargo, &dependency.name))
+    })
+}
+
+fn is_locked(cargo: &CargoFiles, name: &str) -> bool {
+    cargo.locked().any(|package| package.name == name)
 }
 
 /// Warns of cargo's configuration that the builder lacks, and of tokens that it gets.
@@ -121,14 +138,9 @@ fn warn_of_configuration(workspace: &Workspace) -> Result<()> {
 
 /// Warns of the paths in manifests that the builder, which runs Linux, can't follow.
 fn warn_of_windows_paths(workspace: &Workspace) -> Result<()> {
-    fn find(item: &Item) -> Option<&str> {
-        let own = item.get("path").and_then(Item::as_str).filter(|path| !is_portable(path));
-        let mut children = entries(Some(item)).filter(|(key, _)| *key != "metadata");
-        own.or_else(|| children.find_map(|(_, child)| find(child)))
-    }
     let folders = workspace.packages.iter().map(Package::folder).chain([&*workspace.root]);
     for manifest in folders.map(|folder| folder.join("Cargo.toml")).collect::<BTreeSet<_>>() {
-        if let Some(path) = find(cargo_files::read(&manifest)?.as_item()) {
+        if let Some(path) = find_windows_path(cargo_files::read(&manifest)?.as_item()) {
             output::warning(format_args!(
                 "the image is built on Linux, which can't follow the path `{path}` in {}; keep that \
                  folder on the project's drive, and write its path with `/` and without the drive",
@@ -137,6 +149,17 @@ fn warn_of_windows_paths(workspace: &Workspace) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the first `path` below a manifest's item that isn't portable. `metadata` is skipped.
+fn find_windows_path(item: &Item) -> Option<&str> {
+    if let Some(path) = item.get("path").and_then(Item::as_str)
+        && !is_portable(path)
+    {
+        return Some(path);
+    }
+    let mut children = entries(Some(item)).filter(|(key, _)| *key != "metadata");
+    children.find_map(|(_, child)| find_windows_path(child))
 }
 
 /// Returns the named context that the Dockerfiles of earlier releases copy doudou from.
@@ -154,13 +177,20 @@ fn checkout_context(dockerfile: &Dockerfile, service: &Service<'_>) -> Result<Op
 
 /// Explains a failed build by an input that a Dockerfile without [`Inputs`] may lack.
 fn unreachable_input(workspace: &Workspace, dockerfile: &Dockerfile) -> Option<String> {
-    let cargo = CargoFiles::read(workspace).ok().filter(|_| !dockerfile.takes_inputs())?;
+    if dockerfile.takes_inputs() {
+        return None;
+    }
+    let cargo = CargoFiles::read(workspace).ok()?;
     let outside = outside::find(workspace, &cargo).ok()?;
-    let source = vendor::sources(&cargo).first().map(|_| "a git or private dependency".to_owned());
-    let input = source.or_else(|| Some(outside.folders().next()?.display().to_string()))?;
+    let input = if vendor::sources(&cargo).is_empty() {
+        outside.folders().next()?.display().to_string()
+    } else {
+        "a git or private dependency".to_owned()
+    };
     Some(format!("if the builder can't read {input}, {}", replacement(dockerfile)))
 }
 
+/// Returns the advice on how to replace an outdated Dockerfile.
 fn replacement(dockerfile: &Dockerfile) -> String {
     let path = files::shown(&dockerfile.path);
     format!("delete {path} and .dockerignore, and run `doudou new .` in a service for current ones")

@@ -47,21 +47,25 @@ impl CargoFiles {
     pub(super) fn locked(&self) -> impl Iterator<Item = Locked<'_>> {
         let packages = self.lock.get("package").and_then(Item::as_array_of_tables);
         packages.into_iter().flatten().map(|package| {
-            let [name, version, source] = ["name", "version", "source"]
-                .map(|key| package.get(key).and_then(Item::as_str).unwrap_or_default());
-            Locked { name, version, source }
+            let text = |key: &str| package.get(key).and_then(Item::as_str).unwrap_or_default();
+            Locked { name: text("name"), version: text("version"), source: text("source") }
         })
     }
 
     /// Lists the Debian packages that the build needs, separated by spaces.
     pub(super) fn system_packages(&self) -> String {
-        let needed =
-            PACKAGES.iter().filter(|(name, _)| self.locked().any(|package| package.name == *name));
+        let mut needed = Vec::new();
+        for (crate_name, debian_packages) in PACKAGES {
+            if self.locked().any(|package| package.name == crate_name) {
+                needed.push(debian_packages);
+            }
+        }
+
         let code = self.config.raw().lines().filter_map(|line| line.split('#').next());
         let words: BTreeSet<&str> =
             code.flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric())).collect();
-        let linkers = LINKERS.into_iter().filter(|linker| words.contains(linker));
-        needed.map(|(_, packages)| *packages).chain(linkers).collect::<Vec<_>>().join(" ")
+        needed.extend(LINKERS.into_iter().filter(|linker| words.contains(linker)));
+        needed.join(" ")
     }
 }
 
@@ -69,15 +73,22 @@ impl CargoFiles {
 pub(super) fn outer_folders(workspace: &Workspace) -> Vec<PathBuf> {
     let mut folders: Vec<_> =
         workspace.root.ancestors().skip(1).map(|folder| folder.join(".cargo")).collect();
-    let home = env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
-    folders.extend(home.filter(|home| !folders.contains(home)));
+    let cargo_home = match env::var_os("CARGO_HOME") {
+        Some(home) => Some(PathBuf::from(home)),
+        None => env::home_dir().map(|home| home.join(".cargo")),
+    };
+    if let Some(cargo_home) = cargo_home
+        && !folders.contains(&cargo_home)
+    {
+        folders.push(cargo_home);
+    }
     folders
 }
 
 /// Returns the configuration file in a `.cargo` folder. Cargo prefers the older name.
 pub(super) fn config_path(folder: &Path) -> PathBuf {
-    Some(folder.join("config")).filter(|path| path.is_file()).unwrap_or(folder.join("config.toml"))
+    let older = folder.join("config");
+    if older.is_file() { older } else { folder.join("config.toml") }
 }
 
 /// Parses a file that need not exist.

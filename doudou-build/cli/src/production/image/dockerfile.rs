@@ -54,10 +54,8 @@ impl Dockerfile {
             failure!("{} has no Dockerfile", package.name).help("run `doudou new .` in its folder")
         })?;
         let dockerfile = Self { path: path.clone(), text: TextFile::read(path)?.text };
-        if !dockerfile.takes("SERVICE")
-            && *path != candidates[0]
-            && workspace.services().count() > 1
-        {
+        let is_shared = path.parent() != Some(package.folder());
+        if is_shared && !dockerfile.takes("SERVICE") && workspace.services().count() > 1 {
             let path = files::shown(path);
             let name = &package.name;
             return Err(failure!("{path} would build the same image for all services").help(
@@ -96,6 +94,7 @@ impl Dockerfile {
 
     /// Whether the Dockerfile copies the folder of [`inputs`].
     pub(super) fn takes_inputs(&self) -> bool {
+        // The generated Dockerfile writes the name as the pattern `.doudou-input[s]`.
         self.text.contains(inputs::FOLDER.trim_end_matches('s'))
     }
 }

@@ -13,6 +13,13 @@ pub(in crate::production) struct Engine {
     is_podman: bool,
 }
 
+/// The result of a push.
+struct Pushed {
+    succeeded: bool,
+    /// A text with the image's digest, if the engine has reported one.
+    report: String,
+}
+
 impl Engine {
     /// Selects docker, or podman if only that is installed.
     pub(in crate::production) fn find() -> Self {
@@ -40,14 +47,14 @@ impl Engine {
         self.check("tag", tools::show_and_run(tag.args(["tag", local, image]))?)?;
         let mut push = Command::new(self.program);
         push.arg("push");
-        let (succeeded, report) = if self.is_podman {
+        let Pushed { succeeded, report } = if self.is_podman {
             let scratch = files::temporary()?;
             let file = scratch.path().join("digest");
             let succeeded = tools::show_and_run(push.arg("--digestfile").arg(&file).arg(image))?;
-            (succeeded, fs::read_to_string(file).unwrap_or_default())
+            Pushed { succeeded, report: fs::read_to_string(file).unwrap_or_default() }
         } else {
             output::bold(format_args!("docker push {image}"));
-            last_digest_line(push.arg(image))?
+            run_docker_push(push.arg(image))?
         };
         self.check("push", succeeded).map_err(|failure| {
             let host = image.split('/').next().filter(|host| host.contains(['.', ':']));
@@ -68,18 +75,19 @@ impl Engine {
     }
 }
 
-/// Runs `docker push` and passes its output on. Returns whether it succeeded, and its line
+/// Runs `docker push` and passes its output on. The report is its last line of the form
 /// `TAG: digest: DIGEST size: N`.
-fn last_digest_line(command: &mut Command) -> Result<(bool, String)> {
+fn run_docker_push(command: &mut Command) -> Result<Pushed> {
     let child = command.stdout(Stdio::piped()).spawn();
     let mut child = child.map_err(|error| tools::not_started(command, &error))?;
-    let mut found = String::new();
+    let mut report = String::new();
     let lines = child.stdout.take().into_iter().flat_map(|stdout| BufReader::new(stdout).lines());
     for line in lines.map_while(Result::ok) {
         output::line(&line);
         if line.contains("digest: ") {
-            found = line;
+            report = line;
         }
     }
-    Ok((child.wait().context("can't wait for docker")?.success(), found))
+    let status = child.wait().context("can't wait for docker")?;
+    Ok(Pushed { succeeded: status.success(), report })
 }

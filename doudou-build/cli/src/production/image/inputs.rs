@@ -20,7 +20,8 @@ pub(super) const FOLDER: &str = ".doudou-inputs";
 /// The folder of the inputs, which is removed when this is dropped.
 pub(super) struct Inputs {
     folder: PathBuf,
-    /// The folder of the workspace in the image, if paths require the one that it has here.
+    /// The folder of the workspace in the image, if it must be the same as on this machine because
+    /// of absolute paths or of dependencies outside the workspace.
     pub(super) workspace: Option<String>,
     /// Makes another `doudou push` in this workspace wait.
     _lock: Option<File>,
@@ -30,19 +31,14 @@ impl Inputs {
     pub(super) fn gather(workspace: &Workspace) -> Result<Self> {
         let cargo = CargoFiles::read(workspace)?;
         let outside = outside::find(workspace, &cargo)?;
-        let root = workspace.root.to_string_lossy();
-        let root = portable_path(&root, &root);
-        let manifests =
-            workspace.packages.iter().map(|package| fs::read_to_string(&package.manifest_path));
-        let shared = [&cargo.manifest, &cargo.config].map(|file| file.raw().to_owned());
-        let has_own_path = manifests.flatten().chain(shared).any(|text| text.contains(&root));
+        let needs_same_path = mentions_root(workspace, &cargo) || !outside.is_empty();
         let in_image = outside::in_image(&workspace.root).to_string_lossy().replace('\\', "/");
 
         // Windows and some network file systems can't lock a folder.
         let lock = File::open(&workspace.root).ok().filter(|folder| folder.lock().is_ok());
         let inputs = Self {
             folder: workspace.root.join(FOLDER),
-            workspace: (has_own_path || !outside.is_empty()).then(|| format!("/{in_image}")),
+            workspace: if needs_same_path { Some(format!("/{in_image}")) } else { None },
             _lock: lock,
         };
         // An interrupted run may have left the folder.
@@ -67,6 +63,17 @@ impl Drop for Inputs {
     }
 }
 
+/// Whether a manifest or cargo's configuration contains the absolute path of the workspace.
+fn mentions_root(workspace: &Workspace, cargo: &CargoFiles) -> bool {
+    let root = workspace.root.to_string_lossy();
+    let root = portable_path(&root, &root);
+    let manifests =
+        workspace.packages.iter().map(|package| fs::read_to_string(&package.manifest_path));
+    let shared = [&cargo.manifest, &cargo.config].map(|file| file.raw().to_owned());
+    manifests.flatten().chain(shared).any(|text| text.contains(&root))
+}
+
+/// Fails if `.dockerignore` excludes the folder of the inputs from the build context.
 fn check_ignore_file(workspace: &Workspace) -> Result<()> {
     let path = workspace.root.join(".dockerignore");
     let text = fs::read_to_string(&path).unwrap_or_default();

@@ -18,27 +18,16 @@ pub(super) struct Outside {
     roots: BTreeSet<PathBuf>,
 }
 
+/// The part of a folder that is copied.
+#[derive(Clone, Copy, PartialEq)]
+enum Depth {
+    FilesOnly,
+    Recursive,
+}
+
 /// Follows the path dependencies and patches that lead out of the workspace. Nothing is downloaded.
 pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside> {
-    let paths = |package: &Package, with_tests: bool| -> Vec<PathBuf> {
-        let dependencies = package.dependencies.iter();
-        let used = dependencies
-            .filter(|dependency| with_tests || dependency.kind.as_deref() != Some("dev"));
-        used.filter_map(|dependency| dependency.path.clone()).collect()
-    };
-    let mut pending: Vec<PathBuf> = Vec::new();
-    for member in &workspace.packages {
-        pending.push(member.folder().to_owned());
-        // Cargo reads the manifests of a member's test dependencies in every build.
-        pending.extend(paths(member, true));
-    }
-    for file in [&cargo.manifest, &cargo.config] {
-        let patches = entries(file.get("patch")).flat_map(|(_, source)| entries(Some(source)));
-        for path in patches.filter_map(|(_, patch)| patch.get("path")?.as_str()) {
-            pending.push(files::absolute(&workspace.root.join(path))?);
-        }
-    }
-
+    let mut pending = starting_folders(workspace, cargo)?;
     let mut outside = Outside::default();
     let mut seen = BTreeSet::new();
     let mut others: Vec<Workspace> = Vec::new();
@@ -47,7 +36,9 @@ pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside>
             continue;
         }
         let is_outside = !folder.starts_with(&workspace.root);
-        outside.packages.extend(is_outside.then(|| folder.clone()));
+        if is_outside {
+            outside.packages.insert(folder.clone());
+        }
         if package_in(workspace, &folder).is_some() {
             continue;
         }
@@ -62,11 +53,34 @@ pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside>
         }
         for other in &others {
             let Some(package) = package_in(other, &folder) else { continue };
-            pending.extend(paths(package, false));
-            outside.roots.extend(is_outside.then(|| other.root.clone()));
+            for dependency in &package.dependencies {
+                if dependency.kind.as_deref() != Some("dev") {
+                    pending.extend(dependency.path.clone());
+                }
+            }
+            if is_outside {
+                outside.roots.insert(other.root.clone());
+            }
         }
     }
     Ok(outside)
+}
+
+/// Lists the folders of the workspace's members, of their path dependencies and of its patches.
+fn starting_folders(workspace: &Workspace, cargo: &CargoFiles) -> Result<Vec<PathBuf>> {
+    let mut folders = Vec::new();
+    for member in &workspace.packages {
+        folders.push(member.folder().to_owned());
+        // Test dependencies count too: cargo reads their manifests in every build.
+        folders.extend(member.dependencies.iter().filter_map(|dependency| dependency.path.clone()));
+    }
+    for file in [&cargo.manifest, &cargo.config] {
+        let patches = entries(file.get("patch")).flat_map(|(_, source)| entries(Some(source)));
+        for path in patches.filter_map(|(_, patch)| patch.get("path")?.as_str()) {
+            folders.push(files::absolute(&workspace.root.join(path))?);
+        }
+    }
+    Ok(folders)
 }
 
 fn package_in<'a>(workspace: &'a Workspace, folder: &Path) -> Option<&'a Package> {
@@ -90,14 +104,17 @@ impl Outside {
 
     /// Copies the packages, and the files at their roots, to their full paths below `destination`.
     pub(super) fn copy(&self, workspace: &Workspace, destination: &Path) -> Result<()> {
+        // A folder inside a package is copied with that package.
         let is_nested =
             |folder: &PathBuf| folder.ancestors().skip(1).any(|up| self.packages.contains(up));
-        let packages =
-            self.packages.iter().filter(|folder| !is_nested(folder)).map(|folder| (folder, true));
-        let roots = self.roots.difference(&self.packages).filter(|root| !is_nested(root));
-        for (folder, with_folders) in packages.chain(roots.map(|root| (root, false))) {
+        let packages = self.packages.iter().map(|folder| (folder, Depth::Recursive));
+        let roots = self.roots.difference(&self.packages).map(|root| (root, Depth::FilesOnly));
+        for (folder, depth) in packages.chain(roots) {
+            if is_nested(folder) {
+                continue;
+            }
             let mut skipped: Vec<_> = workspace.root.canonicalize().into_iter().collect();
-            copy_folder(folder, &destination.join(in_image(folder)), with_folders, &mut skipped)
+            copy_folder(folder, &destination.join(in_image(folder)), depth, &mut skipped)
                 .context(format_args!("can't copy {} for the image", folder.display()))?;
         }
         Ok(())
@@ -106,12 +123,7 @@ impl Outside {
 
 /// Copies a folder without build output and secrets. Links are followed, except into `skipped`,
 /// which also holds the folders that are being copied.
-fn copy_folder(
-    from: &Path,
-    to: &Path,
-    with_folders: bool,
-    skipped: &mut Vec<PathBuf>,
-) -> io::Result<()> {
+fn copy_folder(from: &Path, to: &Path, depth: Depth, skipped: &mut Vec<PathBuf>) -> io::Result<()> {
     let real = from.canonicalize()?;
     if skipped.contains(&real) || from.join("CACHEDIR.TAG").exists() {
         return Ok(());
@@ -134,8 +146,8 @@ fn copy_folder(
             let metadata = path.metadata()?;
             copy.set_modified(metadata.modified()?)?;
             copy.set_permissions(metadata.permissions())?;
-        } else if path.is_dir() && with_folders {
-            copy_folder(&path, &to.join(&name), true, skipped)?;
+        } else if path.is_dir() && depth == Depth::Recursive {
+            copy_folder(&path, &to.join(&name), depth, skipped)?;
         }
     }
     skipped.pop();

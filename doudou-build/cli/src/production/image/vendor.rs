@@ -21,8 +21,9 @@ const FOLDER: &str = "doudou-vendor";
 /// Returns the URLs of the sources to copy: all but crates.io and those that the project replaces.
 pub(super) fn sources(cargo: &CargoFiles) -> BTreeSet<&str> {
     let replaced = entries(cargo.config.get("source")).filter_map(|(_, source)| url_of(source));
-    let left: Vec<&str> = replaced.chain(["", CRATES_IO]).collect();
-    cargo.locked().map(|package| url(package.source)).filter(|url| !left.contains(url)).collect()
+    // A path dependency has an empty source.
+    let skipped: Vec<&str> = replaced.chain(["", CRATES_IO]).collect();
+    cargo.locked().map(|package| url(package.source)).filter(|url| !skipped.contains(url)).collect()
 }
 
 /// Returns the URL in a source id, in a form that can be compared.
@@ -42,10 +43,10 @@ fn url_of(source: &Item) -> Option<&str> {
 pub(super) fn copy(workspace: &Workspace, cargo: &CargoFiles, destination: &Path) -> Result<()> {
     let sources = sources(cargo);
     let mut config = String::new();
-    if cargo
+    let uses_private_registry = cargo
         .locked()
-        .any(|package| !package.source.starts_with("git+") && !is_public(package.source))
-    {
+        .any(|package| !package.source.starts_with("git+") && !is_public(package.source));
+    if uses_private_registry {
         for (name, index) in registries(workspace)? {
             config += &format!("[registries.{}]\nindex = {}\n", quoted(&name), quoted(&index));
         }
@@ -56,25 +57,8 @@ pub(super) fn copy(workspace: &Workspace, cargo: &CargoFiles, destination: &Path
         let mut vendor = Command::new("cargo");
         vendor.args(["vendor", "--locked", "--respect-source-config", "--versioned-dirs"]);
         let printed = tools::capture(vendor.arg(&folder).current_dir(&workspace.root))?;
-        let printed = Document::parse(printed).context("invalid output of `cargo vendor`")?;
-        for (name, source) in entries(printed.get("source")) {
-            if url_of(source).is_some_and(|url| sources.contains(url)) {
-                config += &format!("[source.{}]\n", quoted(name));
-                for (key, value) in entries(Some(source)) {
-                    let value = if key == "replace-with" { Some(FOLDER) } else { value.as_str() };
-                    config += &format!("{key} = {}\n", quoted(value.unwrap_or_default()));
-                }
-            }
-        }
-        config += &format!("[source.{FOLDER}]\ndirectory = \"{FOLDER}\"\n");
-        // The builder downloads the others, and only those of its own platform.
-        for other in cargo.locked().filter(|package| !package.source.is_empty()) {
-            let copy = folder.join(format!("{}-{}", other.name, other.version));
-            if !sources.contains(url(other.source)) && copy.exists() {
-                fs::remove_dir_all(&copy)
-                    .context(format_args!("can't remove {}", copy.display()))?;
-            }
-        }
+        config += &source_replacements(printed, &sources)?;
+        remove_other_crates(cargo, &sources, &folder)?;
     }
     if config.is_empty() {
         return Ok(());
@@ -82,6 +66,37 @@ pub(super) fn copy(workspace: &Workspace, cargo: &CargoFiles, destination: &Path
     files::write(&destination.join(".cargo/config.toml"), &config)
 }
 
+/// Returns the `[source]` tables that replace `sources` with the copied crates. `printed` is the
+/// configuration that `cargo vendor` suggests.
+fn source_replacements(printed: String, sources: &BTreeSet<&str>) -> Result<String> {
+    let printed = Document::parse(printed).context("invalid output of `cargo vendor`")?;
+    let mut config = String::new();
+    for (name, source) in entries(printed.get("source")) {
+        if url_of(source).is_some_and(|url| sources.contains(url)) {
+            config += &format!("[source.{}]\n", quoted(name));
+            for (key, value) in entries(Some(source)) {
+                let value = if key == "replace-with" { Some(FOLDER) } else { value.as_str() };
+                config += &format!("{key} = {}\n", quoted(value.unwrap_or_default()));
+            }
+        }
+    }
+    config += &format!("[source.{FOLDER}]\ndirectory = \"{FOLDER}\"\n");
+    Ok(config)
+}
+
+/// Removes the copies of the crates that don't come from `sources`. The builder downloads those,
+/// and only the ones for its own platform.
+fn remove_other_crates(cargo: &CargoFiles, sources: &BTreeSet<&str>, folder: &Path) -> Result<()> {
+    for package in cargo.locked().filter(|package| !package.source.is_empty()) {
+        let copy = folder.join(format!("{}-{}", package.name, package.version));
+        if !sources.contains(url(package.source)) && copy.exists() {
+            fs::remove_dir_all(&copy).context(format_args!("can't remove {}", copy.display()))?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a source id is that of crates.io or of a path.
 fn is_public(source: &str) -> bool {
     ["", CRATES_IO].contains(&url(source))
 }
@@ -90,16 +105,16 @@ fn is_public(source: &str) -> bool {
 /// token. Manifests name a registry, and cargo can't read them without the definition.
 fn registries(workspace: &Workspace) -> Result<BTreeMap<String, String>> {
     let mut registries = BTreeMap::new();
-    for (name, index) in env::vars_os() {
-        let name = name.to_string_lossy();
-        let name =
-            name.strip_prefix("CARGO_REGISTRIES_").and_then(|rest| rest.strip_suffix("_INDEX"));
-        for name in name
-            .map(str::to_lowercase)
-            .iter()
-            .flat_map(|name| [name.clone(), name.replace('_', "-")])
+    for (variable, index) in env::vars_os() {
+        let variable = variable.to_string_lossy();
+        if let Some(rest) = variable.strip_prefix("CARGO_REGISTRIES_")
+            && let Some(name) = rest.strip_suffix("_INDEX")
         {
-            registries.insert(name, index.to_string_lossy().into_owned());
+            let name = name.to_lowercase();
+            let index = index.to_string_lossy().into_owned();
+            // In the name of a variable, `_` may stand for a `-` in the name of the registry.
+            registries.insert(name.replace('_', "-"), index.clone());
+            registries.insert(name, index);
         }
     }
     for folder in cargo_files::outer_folders(workspace) {

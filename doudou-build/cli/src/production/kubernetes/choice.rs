@@ -8,7 +8,7 @@ use crate::files;
 use crate::outcome::Result;
 use crate::production::service::{Kind, Service, System};
 use crate::production::settings::PRODUCTION;
-use crate::project::Workspace;
+use crate::project::{Package, Workspace};
 
 pub(super) enum Choice<'s, 'a> {
     /// The manifests that `push` maintains.
@@ -32,20 +32,20 @@ pub(super) fn with(
         let services: Vec<_> = system.chosen().map(|service| (service, kind(service))).collect();
         return work(Choice::Services(&system, &services));
     };
+
+    // A file needs no workspace, so a failure to load it matters only with `--env`.
     let workspace = Workspace::load();
     let absolute = files::absolute(path)?;
-    if let Ok(workspace) = &workspace {
-        let mut manifests =
-            workspace.services().flat_map(|package| Kind::ALL.map(|kind| (package, kind)));
-        if let Some((package, kind)) =
-            manifests.find(|(package, kind)| kind.path(package) == absolute)
-        {
-            let profile = scope.profile.as_deref();
-            let system = System::read(workspace, Some(package), profile, PRODUCTION)?;
-            let services: Vec<_> = system.chosen().map(|service| (service, kind)).collect();
-            return work(Choice::Services(&system, &services));
-        }
+    if let Ok(workspace) = &workspace
+        && let Some((package, kind)) = owner_of(workspace, &absolute)
+    {
+        let profile = scope.profile.as_deref();
+        let system = System::read(workspace, Some(package), profile, PRODUCTION)?;
+        let services: Vec<_> = system.chosen().map(|service| (service, kind)).collect();
+        return work(Choice::Services(&system, &services));
     }
+
+    // For any other file, the profile only selects the context and the namespace.
     if scope.profile.is_none() {
         return work(Choice::File(path, Kubectl::default()));
     }
@@ -54,4 +54,16 @@ pub(super) fn with(
     let system = System::read(&workspace, package, scope.profile.as_deref(), PRODUCTION)?;
     let kubectl = system.chosen().next().map(|service| Kubectl::new(&service.settings.destination));
     work(Choice::File(path, kubectl.unwrap_or_default()))
+}
+
+/// Returns the service and the kind of a manifest that `push` maintains. `path` is absolute.
+fn owner_of<'a>(workspace: &'a Workspace, path: &Path) -> Option<(&'a Package, Kind)> {
+    for package in workspace.services() {
+        for kind in Kind::ALL {
+            if kind.path(package) == path {
+                return Some((package, kind));
+            }
+        }
+    }
+    None
 }

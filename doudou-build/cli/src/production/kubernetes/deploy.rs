@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::choice::{self, Choice};
-use super::identity::Identities;
+use super::identity::{Identities, Rotation};
 use super::kubectl::Kubectl;
 use super::loaded::Manifest;
 use super::release::Release;
@@ -11,6 +11,7 @@ use super::rollout::{self, Rollout};
 use super::workload;
 use super::{documents, gossip, order, routes, switch};
 use crate::arguments::production::{Deploy, ManifestChoice};
+use crate::gateway::Table;
 use crate::outcome::{Result, failure};
 use crate::production::database;
 use crate::production::service::{self, Kind, Service, System};
@@ -18,12 +19,13 @@ use crate::{files, output, tools};
 
 pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let timeout = rollout::timeout(&arguments.wait)?;
-    let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
+    let rollback_command =
+        format!("doudou rollback{}", service::options(&arguments.manifest.scope));
     let at = chrono::Utc::now().timestamp_millis();
-    let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&way_back));
+    let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&rollback_command));
     choice::with(&arguments.manifest, |choice| match choice {
         Choice::Services(system, services) => {
-            let keys = Identities::plan(system, false)?;
+            let keys = Identities::plan(system, Rotation::Keep)?;
             if !arguments.new_keys {
                 return apply_services(arguments, at, system, services, keys, &wait);
             }
@@ -32,7 +34,8 @@ pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
             apply_services(arguments, at, system, services, keys, &wait)?;
             output::note("if the next rollout doesn't finish, deploy again without --new-keys");
             let wait = |rollouts| rollout::wait(rollouts, &timeout, None);
-            apply_services(arguments, at, system, services, Identities::plan(system, true)?, &wait)
+            let shifted_keys = Identities::plan(system, Rotation::Shift)?;
+            apply_services(arguments, at, system, services, shifted_keys, &wait)
         }
         Choice::File(path, _) if arguments.keep_image => Err(failure!(
             "--keep-image needs a manifest that `doudou push` maintains, unlike {}",
@@ -52,7 +55,8 @@ fn apply_services<'a>(
     wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
 ) -> Result<()> {
     let mut releases = Vec::new();
-    let mut others = Vec::new();
+    // The manifests without a deployment or a stateful set, which are applied as they are.
+    let mut plain_files = Vec::new();
     let table = crate::production::routes::table(system)?;
     for &(service, kind) in services {
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
@@ -63,31 +67,16 @@ fn apply_services<'a>(
                     service.name
                 ));
             }
-            others.push((kind.path(service.package), Kubectl::new(&service.settings.destination)));
+            let kubectl = Kubectl::new(&service.settings.destination);
+            plain_files.push((kind.path(service.package), kubectl));
             continue;
         };
-        let place = manifest.own_kubectl().describe();
-        let profile = &system.profile;
-        output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
-        database::announce(service.package, &service.settings)?;
-        switch::check(&table, service, kind, &manifest)?;
-        let routes = routes::prepare(system, &table, service, &manifest)?;
-        let mut release = Release::prepare(system, service, kind, manifest, routes)?;
-        if arguments.keep_image {
-            release.keep_image();
-        }
-        let keeping = format!("{} --keep-image", command(&arguments.manifest));
-        release.check_image(&keeping).or_else(|failure| service.refuse_or_warn(failure))?;
-        let workload = release.manifest.workload();
-        workload::images(workload).iter().for_each(|image| output::line(format_args!("  {image}")));
-        if let Some(other) = &release.manifest.live.other {
-            let [new, old] = [workload, other].map(documents::id);
-            output::line(format_args!("  {new} replaces {old} once it is ready"));
-        }
+        let release = prepare_release(arguments, system, &table, service, kind, manifest)?;
         releases.push((service, release));
     }
     gossip::warn(system, services)?;
     gossip::warn_of_lost_key(system, services)?;
+
     let versions = keys.save()?;
     for (service, release) in &mut releases {
         if let Some(version) = versions.get(&service.name) {
@@ -97,26 +86,62 @@ fn apply_services<'a>(
 
     let mut rollouts = Vec::new();
     for group in order::callees_first(releases) {
+        // The previous group must be ready first. The last one is awaited with the plain files.
         wait(std::mem::take(&mut rollouts))?;
         for release in group {
             release.manifest.own_kubectl().create_namespace()?;
             rollouts.extend(release.apply(at)?);
         }
     }
-    for (path, kubectl) in others {
+    for (path, kubectl) in plain_files {
         rollouts.extend(apply_file(&path, &kubectl)?);
     }
     wait(rollouts)
 }
 
+/// Checks the release of one service, and prints what it will deploy.
+fn prepare_release<'a>(
+    arguments: &Deploy,
+    system: &System<'a>,
+    table: &Table,
+    service: &Service<'a>,
+    kind: Kind,
+    manifest: Manifest,
+) -> Result<Release> {
+    let place = manifest.own_kubectl().describe();
+    let profile = &system.profile;
+    output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
+    database::announce(service.package, &service.settings)?;
+    switch::check(table, service, kind, &manifest)?;
+
+    let routes = routes::prepare(system, table, service, &manifest)?;
+    let mut release = Release::prepare(system, service, kind, manifest, routes)?;
+    if arguments.keep_image {
+        release.keep_image();
+    }
+    let keep_command = format!("{} --keep-image", command(&arguments.manifest));
+    release.check_image(&keep_command).or_else(|failure| service.refuse_or_warn(failure))?;
+
+    let workload = release.manifest.workload();
+    for image in workload::images(workload) {
+        output::line(format_args!("  {image}"));
+    }
+    if let Some(other) = &release.manifest.live.other {
+        let new = documents::id(workload);
+        let old = documents::id(other);
+        output::line(format_args!("  {new} replaces {old} once it is ready"));
+    }
+    Ok(release)
+}
+
 /// Returns the command line that deploys the same manifests.
 fn command(choice: &ManifestChoice) -> String {
     let group = if choice.stateful { " svc" } else { "" };
-    let file = choice
-        .k8sfile
-        .as_ref()
-        .map(|path| format!(" -k {}", tools::shell_word(&files::shown(path))));
-    format!("doudou{group} deploy{}{}", service::options(&choice.scope), file.unwrap_or_default())
+    let mut command = format!("doudou{group} deploy{}", service::options(&choice.scope));
+    if let Some(path) = &choice.k8sfile {
+        command += &format!(" -k {}", tools::shell_word(&files::shown(path)));
+    }
+    command
 }
 
 /// Applies a manifest without settings and secrets.
@@ -129,8 +154,8 @@ fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
     let ids: Vec<String> = documents.iter().map(documents::id).collect();
     workload::follow_cluster(kubectl, &mut documents, |live, workload| {
         live.keep_scale(workload);
-        if let Some(other) =
-            live.other.as_ref().filter(|other| !ids.contains(&documents::id(other)))
+        if let Some(other) = &live.other
+            && !ids.contains(&documents::id(other))
         {
             workload::warn_of_remaining(&kubectl.of(workload), other);
         }

@@ -21,20 +21,25 @@ pub(super) fn read(path: &Path) -> Result<Vec<Value>> {
             failure!("{name} doesn't exist").help("`doudou push -r REGISTRY` writes the manifests")
         );
     }
-    let mut documents = Vec::new();
+    let mut parsed = Vec::new();
     for file in manifests(path) {
-        let parsed = doudou_build::tooling::yaml_documents(&TextFile::read(&file)?.text);
-        documents
-            .extend(parsed.context(format_args!("{} is not valid YAML", files::shown(&file)))?);
+        let documents = doudou_build::tooling::yaml_documents(&TextFile::read(&file)?.text)
+            .context(format_args!("{} is not valid YAML", files::shown(&file)))?;
+        parsed.extend(documents);
     }
+
     // kubectl's own reading counts, because it follows YAML 1.1: `0644` is octal, and `yes` is true.
     // Removing an annotation that doesn't exist prints the documents without a server.
     let print = ["annotate", "--local", "-f", &name, "-o", "json", "doudou/none-"];
     let printed = Kubectl::default().capture(&print)?;
     let printed = Deserializer::from_str(&printed).into_iter().collect::<Result<Vec<Value>, _>>();
-    let documents =
-        printed.ok().filter(|documents| !documents.is_empty()).unwrap_or(documents).into_iter();
-    let items = documents.flat_map(|document| {
+    let documents = match printed {
+        Ok(printed) if !printed.is_empty() => printed,
+        _ => parsed,
+    };
+
+    // A list is replaced by its items.
+    let items = documents.into_iter().flat_map(|document| {
         document["items"].as_array().cloned().unwrap_or_else(|| vec![document])
     });
     Ok(items.filter(Value::is_object).collect())
@@ -99,10 +104,12 @@ pub(super) fn digest(value: &Value) -> String {
 /// Sets a value below nested maps, and creates those that are missing. If the path leads through
 /// another type, nothing changes: the server will report that mistake.
 pub(super) fn set(object: &mut Value, path: &[&str], value: impl Into<Value>) {
-    let parent = path.iter().try_fold(object, |parent, key| {
-        (parent.is_object() || parent.is_null()).then(|| &mut parent[*key])
-    });
-    if let Some(place) = parent {
-        *place = value.into();
+    let mut place = object;
+    for key in path {
+        if !place.is_object() && !place.is_null() {
+            return;
+        }
+        place = &mut place[*key];
     }
+    *place = value.into();
 }

@@ -60,16 +60,21 @@ pub(in crate::production) fn write<'a>(
     let routes = routes::of_manifest(system, table, service, &manifest)?;
     if path.exists() {
         let written = documents::read(&path)?;
-        let workload = workload::position(&written, name).map(|position| &written[position]);
-        if workload.is_some_and(|workload| workload["kind"] != manifest.workload()["kind"]) {
-            switch::check_edits(table, service, kind, &manifest)?;
-        }
-        let [old, new] = [workload, Some(manifest.workload())]
-            .map(|workload| template::own_image(workload?, name));
-        if let Some((old, new)) = old.zip(new).filter(|(old, new)| old != new) {
-            output::note(format_args!("{name} in `{}` moves from {old} to {new}", system.profile));
+        if let Some(position) = workload::position(&written, name) {
+            let old_workload = &written[position];
+            if old_workload["kind"] != manifest.workload()["kind"] {
+                switch::check_edits(table, service, kind, &manifest)?;
+            }
+            if let Some(old) = template::own_image(old_workload, name)
+                && let Some(new) = template::own_image(manifest.workload(), name)
+                && old != new
+            {
+                let profile = &system.profile;
+                output::note(format_args!("{name} in `{profile}` moves from {old} to {new}"));
+            }
         }
     }
+
     let adapted = profile::adapt(system, service, kind, &mut manifest, &routes)?;
     if adapted.settings.is_some() {
         // Flux prunes before the new pods are ready, and an old pod needs its settings to restart.

@@ -56,8 +56,8 @@ pub(super) fn warn<'a>(system: &System<'a>, deployed: &[(&Service<'a>, Kind)]) -
         }
     }
     let nodes = system.services.iter().filter(|service| kind(service) == Kind::StatefulSet);
-    if let Some(groups) = groups(nodes.map(|node| (&node.settings.config.mem_cluster, &*node.name)))
-    {
+    let clusters = nodes.map(|node| (&node.settings.config.mem_cluster, &*node.name));
+    if let Some(groups) = groups(clusters) {
         output::note(format_args!("GDD_MEM_CLUSTER keeps these services apart: {groups}"));
     }
     Ok(())
@@ -68,13 +68,12 @@ pub(super) fn warn_of_lost_key<'a>(
     system: &System<'a>,
     deployed: &[(&Service<'a>, Kind)],
 ) -> Result<()> {
-    let Some((service, _)) = deployed.iter().find(|deployed| deployed.1 == Kind::StatefulSet)
-    else {
+    let Some((service, _)) = deployed.iter().find(|(_, kind)| *kind == Kind::StatefulSet) else {
         return Ok(());
     };
     let mut others = system.cluster(service);
     let kubectl = Kubectl::new(&service.settings.destination);
-    others.retain(|other| deployed.iter().all(|deployed| deployed.0.name != other.name));
+    others.retain(|other| deployed.iter().all(|(service, _)| service.name != other.name));
     if others.is_empty() || !Secret::read(&kubectl, GOSSIP_SECRET)?.is_missing() {
         return Ok(());
     }
@@ -90,6 +89,7 @@ pub(super) fn warn_of_lost_key<'a>(
     Ok(())
 }
 
+/// Warns if the nodes of one cluster run in different places, or don't share a gossip key.
 fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
     let places = nodes.iter().map(|node| {
         let destination = &node.settings.destination;
@@ -104,10 +104,12 @@ fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
     }
     let mut keys = Vec::new();
     for node in nodes {
-        keys.extend(key(node)?.map(|key| (key, &*node.name)));
+        if let Some(key) = key(node)? {
+            keys.push((key, &*node.name));
+        }
     }
     let plain =
-        output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|node_key| node_key.1));
+        output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|(_, name)| name));
     if !plain.is_empty() {
         output::warning(format_args!(
             "the gossip of {plain} is not encrypted: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \
@@ -131,22 +133,36 @@ fn key(service: &Service<'_>) -> Result<Option<Key>> {
     };
     let code: String = manifest.lines().filter_map(|line| line.split(" #").next()).collect();
     let secret = Secret::read(&Kubectl::new(&service.settings.destination), &service.name)?;
-    let own = match service.settings.secret.get(GOSSIP_KEY) {
+    let own_key = match service.settings.secret.get(GOSSIP_KEY) {
         Some(entry) => Some(&entry.value),
         None => secret.values.get(GOSSIP_KEY),
     };
-    Ok(match own.filter(|key| !key.is_empty()) {
-        _ if code.contains(GOSSIP_KEY) => None,
-        Some(key) => Some(Key::Own(key.clone())),
-        None if code.contains(GOSSIP_SECRET) => Some(Key::Shared),
-        None => Some(Key::None).filter(|_| !secret.is_unknown()),
-    })
+
+    if code.contains(GOSSIP_KEY) {
+        // The manifest sets the variable itself.
+        return Ok(None);
+    }
+    if let Some(key) = own_key
+        && !key.is_empty()
+    {
+        return Ok(Some(Key::Own(key.clone())));
+    }
+    if code.contains(GOSSIP_SECRET) {
+        return Ok(Some(Key::Shared));
+    }
+    // A secret that this account can't read may have a key.
+    if secret.is_unknown() { Ok(None) } else { Ok(Some(Key::None)) }
 }
 
 /// Lists names grouped by a value, unless all have the same.
 fn groups<'a, T: Ord>(members: impl Iterator<Item = (T, &'a str)>) -> Option<String> {
     let mut groups: BTreeMap<T, Vec<&str>> = BTreeMap::new();
-    members.for_each(|(value, name)| groups.entry(value).or_default().push(name));
+    for (value, name) in members {
+        groups.entry(value).or_default().push(name);
+    }
+    if groups.len() <= 1 {
+        return None;
+    }
     let lists: Vec<String> = groups.into_values().map(output::list).collect();
-    (lists.len() > 1).then(|| lists.join(" / "))
+    Some(lists.join(" / "))
 }

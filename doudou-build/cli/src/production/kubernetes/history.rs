@@ -71,8 +71,20 @@ impl Record {
         self.others.iter().flatten()
     }
 
+    /// Whether the release has a document of the same kind and name.
     pub(super) fn has(&self, document: &Value) -> bool {
-        self.others().chain([&self.workload]).any(|own| id(own) == id(document))
+        self.others().chain([&self.workload]).any(|recorded| id(recorded) == id(document))
+    }
+
+    /// Whether all workloads of the release are rolled out. `live` is the cluster's state of the
+    /// service's own one.
+    fn is_rolled_out(&self, kubectl: &Kubectl, live: &Value) -> Result<bool> {
+        let mut is_rolled_out = runs_document(live, &self.workload);
+        for other in self.others().filter(|other| workload::has_rollout(other)) {
+            let live = look_up(kubectl, other)?;
+            is_rolled_out &= live.is_some_and(|live| runs_document(&live, other));
+        }
+        Ok(is_rolled_out)
     }
 }
 
@@ -81,14 +93,14 @@ impl History {
     pub(super) fn read(kubectl: &Kubectl, service: &str, live: &Live) -> Result<Self> {
         let name = format!("{service}-releases");
         let object = match kubectl.get("configmap", &name)? {
-            Lookup::Found(object) => Some(object).filter(|object| object["data"][KEY].is_string()),
+            Lookup::Found(object) if object["data"][KEY].is_string() => Some(object),
             Lookup::Missing => Some(json!({
                 "apiVersion": "v1",
                 "kind": "ConfigMap",
                 "metadata": {"name": name, "labels": {SERVICE: service}},
                 "data": {KEY: "[]"},
             })),
-            Lookup::Unknown => None,
+            Lookup::Found(_) | Lookup::Unknown => None,
         };
         let stored = |key| object.as_ref().and_then(|object| object["data"][key].as_str());
         let records = serde_json::from_str(stored(KEY).unwrap_or("[]")).map_err(|error| {
@@ -97,11 +109,10 @@ impl History {
         })?;
         let images =
             stored(IMAGES).unwrap_or_default().split_whitespace().map(Into::into).collect();
-        let kubectl = kubectl.clone();
-        let service = service.to_owned();
+
         let mut history = Self {
-            kubectl,
-            service,
+            kubectl: kubectl.clone(),
+            service: service.to_owned(),
             object,
             records,
             images,
@@ -109,27 +120,36 @@ impl History {
             unpublished: None,
         };
         history.observe(live)?;
-        // A release can fail through another of its workloads.
-        let failed = history.records.last().filter(|last| !last.ready);
-        let ready = live.all().find(|live| {
-            workload::is_rolled_out(live)
-                && failed.is_none_or(|record| {
-                    workload::images(&record.workload) != workload::images(live)
-                })
-        });
-        let running = ready.or(history.good().map(|good| &good.workload)).or(live.all().next());
-        history.running_image =
-            running.and_then(|running| template::own_image(running, &history.service));
+        history.running_image = history.find_running_image(live);
         history.note_images();
         Ok(history)
     }
 
+    /// Brings the records up to date with the cluster: adds a release that was applied in another
+    /// way, and marks the latest one if it has become ready meanwhile.
     fn observe(&mut self, live: &Live) -> Result<()> {
         let last = self.records.last();
         let recorded =
             live.all().find(|live| last.is_some_and(|last| id(&last.workload) == id(live)));
         let Some(live) = recorded.or(live.all().next()) else { return Ok(()) };
         let Some(workload) = workload::in_effect(live) else { return Ok(()) };
+        self.add_if_unrecorded(workload);
+
+        let Some(last) = self.records.last_mut().filter(|last| !last.ready) else { return Ok(()) };
+        last.ready = last.is_rolled_out(&self.kubectl, live)?;
+        // A release that was applied in another way has no digest.
+        if last.ready
+            && !last.digest.is_empty()
+            && let Some(copy) = last.secret().map(str::to_owned)
+        {
+            self.unpublished = self.unpublished_secret(&copy)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a release for an applied workload, unless it is the latest or the last good one.
+    fn add_if_unrecorded(&mut self, workload: Value) {
+        let last = self.records.last();
         // If the server refused the latest release, the good one still runs.
         let mut candidates = last.into_iter().chain(self.good());
         if !candidates.any(|record| workload::is_same(&record.workload, &workload)) {
@@ -137,29 +157,40 @@ impl History {
             let routes = last.map(|last| last.routes.clone()).unwrap_or_default();
             self.add(Record { at, workload, routes, ..Record::default() });
         }
-        let Some(last) = self.records.last_mut().filter(|last| !last.ready) else { return Ok(()) };
-        let runs = |document: &Value, live: &Value| {
-            workload::in_effect(live).is_some_and(|applied| workload::is_same(&applied, document))
-                && workload::images(document) == workload::images(live)
-                && workload::is_rolled_out(live)
-        };
-        let mut is_ready = runs(&last.workload, live);
-        for other in last.others().filter(|other| workload::has_rollout(other)) {
-            let live = look_up(&self.kubectl, other)?;
-            is_ready &= live.is_some_and(|live| runs(other, &live));
-        }
-        last.ready = is_ready;
-        let copy = last.secret().filter(|_| is_ready && !last.digest.is_empty()).map(str::to_owned);
-        let before = self.previous().and_then(|position| self.records[position].secret());
-        if let Some(copy) = copy.filter(|copy| Some(&**copy) != before) {
-            let read = |name: &str| Secret::read(&self.kubectl, name);
-            let own = read(&self.service)?;
-            let before = before.map(read).transpose()?;
-            self.unpublished = own.with_changes(before.as_ref(), &read(&copy)?);
-        }
-        Ok(())
     }
 
+    /// Returns the service's secret with the changes of the latest release, whose copy of it is
+    /// `copy`. Returns `None` if the previous release has the same copy, or if this command may not
+    /// change the secret.
+    fn unpublished_secret(&self, copy: &str) -> Result<Option<Secret>> {
+        let previous_copy = self.previous().and_then(|position| self.records[position].secret());
+        if previous_copy == Some(copy) {
+            return Ok(None);
+        }
+        let read = |name: &str| Secret::read(&self.kubectl, name);
+        let secret = read(&self.service)?;
+        let before = previous_copy.map(read).transpose()?;
+        let after = read(copy)?;
+        Ok(secret.with_changes(before.as_ref(), &after))
+    }
+
+    /// Returns the value for [`Self::running_image`].
+    fn find_running_image(&self, live: &Live) -> Option<String> {
+        // A release can fail through another of its workloads, so a workload with the images of a
+        // failed release doesn't count even if it is rolled out.
+        let failed = self.records.last().filter(|last| !last.ready);
+        let has_failed_images = |live: &Value| {
+            failed
+                .is_some_and(|record| workload::images(&record.workload) == workload::images(live))
+        };
+        let ready =
+            live.all().find(|live| workload::is_rolled_out(live) && !has_failed_images(live));
+        let last_good = self.good().map(|good| &good.workload);
+        let running = ready.or(last_good).or(live.all().next())?;
+        template::own_image(running, &self.service)
+    }
+
+    /// Adds the images of all releases, and the running one, to [`Self::images`].
     fn note_images(&mut self) {
         let workloads = self.records.iter().map(|record| &record.workload);
         let recorded =
@@ -175,11 +206,14 @@ impl History {
 
     /// Whether an image was first deployed before the `running` one.
     pub(super) fn is_superseded(&self, image: &str, running: &str) -> bool {
-        let [own, newer] = [image, running].map(|image| {
-            let hash = digest(&image.into());
-            self.images.iter().position(|known| *known == hash)
-        });
-        own.is_some() && own < newer && !workload::is_same_image(image, running)
+        let Some(position) = self.image_position(image) else { return false };
+        let Some(running_position) = self.image_position(running) else { return false };
+        position < running_position && !workload::is_same_image(image, running)
+    }
+
+    fn image_position(&self, image: &str) -> Option<usize> {
+        let hash = digest(&image.into());
+        self.images.iter().position(|known| *known == hash)
     }
 
     /// Makes a release the latest. Earlier ones that never became ready are dropped, and so is an
@@ -196,23 +230,33 @@ impl History {
     /// Records a release before it is applied, unless it changes nothing. `kubectl` is the client of
     /// its manifest.
     pub(super) fn begin(&mut self, kubectl: &Kubectl, record: Record) -> Result<()> {
-        // A resource that exists without a record belongs to the release that is being replaced.
-        if let Some(position) = self.records.iter().rposition(|record| record.ready) {
-            for other in record.others() {
-                if !self.records[position..].iter().any(|record| record.has(other))
-                    && let Some(live) = look_up(kubectl, other)?
-                {
-                    let before = workload::last_applied(&live).unwrap_or_else(|| other.clone());
-                    self.records[position].others.get_or_insert_default().push(before);
-                }
-            }
-            self.records[position].others.get_or_insert_default();
-        }
-        if self.records.last().is_none_or(|last| !last.ready || last.digest != record.digest) {
+        self.adopt_existing_resources(kubectl, &record)?;
+        let is_unchanged =
+            self.records.last().is_some_and(|last| last.ready && last.digest == record.digest);
+        if !is_unchanged {
             self.add(record);
         }
         self.note_images();
-        self.save().map(drop)
+        self.save()?;
+        Ok(())
+    }
+
+    /// Adds the resources of `next` that exist without a record to the last good release: they
+    /// belong to the release that is being replaced.
+    fn adopt_existing_resources(&mut self, kubectl: &Kubectl, next: &Record) -> Result<()> {
+        let Some(good) = self.records.iter().rposition(|record| record.ready) else {
+            return Ok(());
+        };
+        for other in next.others() {
+            let is_recorded = self.records[good..].iter().any(|record| record.has(other));
+            if !is_recorded && let Some(live) = look_up(kubectl, other)? {
+                let before = workload::last_applied(&live).unwrap_or_else(|| other.clone());
+                self.records[good].others.get_or_insert_default().push(before);
+            }
+        }
+        // Its further documents now count as recorded, even if there are none.
+        self.records[good].others.get_or_insert_default();
+        Ok(())
     }
 
     /// Returns the latest release that became ready.
@@ -232,8 +276,8 @@ impl History {
 
     /// Gives the service's secret the values of the latest release.
     pub(super) fn publish_secret(&self) -> Result<()> {
-        let copy = self.records.last().and_then(Record::secret);
-        copy.map_or(Ok(()), |copy| Secret::restore(&self.kubectl, &self.service, copy))
+        let Some(copy) = self.records.last().and_then(Record::secret) else { return Ok(()) };
+        Secret::restore(&self.kubectl, &self.service, copy)
     }
 
     /// Keeps the present values of the service's secret for the releases that read it directly, such
@@ -245,6 +289,7 @@ impl History {
         let Some(copy) = copy else { return Ok(()) };
         let records =
             self.records.iter_mut().rev().filter(|record| record.ready && is_direct(record));
+        // The last good release gets this copy in any case, and an older one only if it has none.
         for (age, record) in records.enumerate() {
             if age == 0 || record.secret().is_none() {
                 set(&mut record.workload, &["metadata", "annotations", SECRET], &*copy);
@@ -273,21 +318,25 @@ impl History {
     /// Stores the releases, and returns whether the account could. Fails if another command has
     /// stored its own since they were read.
     pub(super) fn save(&mut self) -> Result<bool> {
-        let saved = self.object.as_mut().ok_or_else(|| failure!("its ConfigMap can't be read"));
-        let saved = saved.and_then(|object| {
-            set(object, &["data", KEY], json!(self.records).to_string());
-            set(object, &["data", IMAGES], self.images.join(" "));
-            let version = self.kubectl.save(object)?;
-            set(object, &["metadata", "resourceVersion"], version);
-            Ok(())
-        });
-        let (Err(failure), service) = (saved, &self.service) else { return Ok(true) };
+        let Err(failure) = self.write_config_map() else { return Ok(true) };
+        let service = &self.service;
         if is_refusal(&failure, "Conflict") || is_refusal(&failure, "AlreadyExists") {
             return Err(failure!("another deployment or rollback has changed {service} meanwhile")
                 .help("check what runs now, and repeat this command if you still want it"));
         }
         output::note(format_args!("the release of {service} is not recorded: {}", failure.message));
         Ok(false)
+    }
+
+    fn write_config_map(&mut self) -> Result<()> {
+        let Some(object) = &mut self.object else {
+            return Err(failure!("its ConfigMap can't be read"));
+        };
+        set(object, &["data", KEY], json!(self.records).to_string());
+        set(object, &["data", IMAGES], self.images.join(" "));
+        let version = self.kubectl.save(object)?;
+        set(object, &["metadata", "resourceVersion"], version);
+        Ok(())
     }
 
     /// Records that the latest release is ready, and deletes what only dropped releases used.
@@ -298,13 +347,16 @@ impl History {
         // A conflict must be noticed before the secret changes, and the release is marked after that.
         self.save()?;
         self.publish_secret()?;
-        self.records.last_mut().into_iter().for_each(|last| last.ready = true);
+        if let Some(last) = self.records.last_mut() {
+            last.ready = true;
+        }
         if self.save()? {
             self.collect_garbage();
         }
         Ok(())
     }
 
+    /// Deletes the settings and the copies of the secret that no record and no workload names.
     fn collect_garbage(&self) {
         let selector = format!("{SERVICE}={}", self.service);
         let lists = ["configmaps", "secrets"].map(|kind| self.kubectl.list(kind, &selector));
@@ -327,6 +379,13 @@ impl History {
             let _ = self.kubectl.capture(&["delete", &id(&object)]);
         }
     }
+}
+
+/// Whether a live workload is rolled out with the pods that a document describes.
+fn runs_document(live: &Value, document: &Value) -> bool {
+    workload::in_effect(live).is_some_and(|applied| workload::is_same(&applied, document))
+        && workload::images(document) == workload::images(live)
+        && workload::is_rolled_out(live)
 }
 
 /// Returns the object of a document, if the cluster has it.

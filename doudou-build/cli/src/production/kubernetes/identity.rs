@@ -18,6 +18,14 @@ use crate::production::service::{Service, System, Variables};
 /// The secrets of all services, before they are saved.
 pub(super) struct Identities<'s, 'a>(Vec<Holder<'s, 'a>>);
 
+/// The change that a deployment makes to existing keys.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Rotation {
+    Keep,
+    /// Each service signs with its next key from now on. See [`keys::shift`].
+    Shift,
+}
+
 /// A service with the places that hold its keys.
 struct Holder<'s, 'a> {
     service: &'s Service<'a>,
@@ -25,7 +33,8 @@ struct Holder<'s, 'a> {
     /// The deployment or stateful set in its manifest, or null.
     workload: Value,
     /// The secret `NAME`, which may have values that only a colleague's files have.
-    own: Secret,
+    service_secret: Secret,
+    /// The secret `NAME.keys`.
     keys: Secret,
 }
 
@@ -35,20 +44,25 @@ pub(super) fn secret_name(service: &Service<'_>) -> String {
 }
 
 impl<'s, 'a> Identities<'s, 'a> {
-    /// Reads the keys, and plans the missing ones. With `shifts`, each service gets its next key.
-    pub(super) fn plan(system: &'s System<'a>, shifts: bool) -> Result<Self> {
-        let services = keys::are_used(system.workspace).then_some(&system.services);
-        let mut holders =
-            services.into_iter().flatten().map(Holder::read).collect::<Result<Vec<_>>>()?;
-        if !keys::are_generated(
-            holders.iter().map(|holder| (&*holder.service.name, holder.has_own_key())),
-        )? {
-            holders.clear();
+    /// Reads the keys, and plans the missing ones. The result is empty if the services need no keys
+    /// or have their own.
+    pub(super) fn plan(system: &'s System<'a>, rotation: Rotation) -> Result<Self> {
+        if !keys::are_used(system.workspace) {
+            return Ok(Self(Vec::new()));
         }
-        let rings = holders
-            .iter_mut()
-            .map(|holder| Ok((holder.service.package.name.clone(), holder.plan_ring(shifts)?)));
-        let rings = Rings(rings.collect::<Result<_>>()?);
+        let mut holders = system.services.iter().map(Holder::read).collect::<Result<Vec<_>>>()?;
+        let has_own_key =
+            holders.iter().map(|holder| (&*holder.service.name, holder.has_own_key()));
+        if !keys::are_generated(has_own_key)? {
+            return Ok(Self(Vec::new()));
+        }
+
+        // Each service gets the public keys of all, so all rings must be known first.
+        let mut rings = Rings::default();
+        for holder in &mut holders {
+            let ring = holder.plan_ring(rotation)?;
+            rings.0.insert(holder.service.package.name.clone(), ring);
+        }
         for holder in &mut holders {
             let is_chosen = system.chosen().any(|chosen| chosen.name == holder.service.name);
             holder.plan_variables(&rings, is_chosen)?;
@@ -77,11 +91,12 @@ impl<'s, 'a> Identities<'s, 'a> {
 
     /// Saves the secrets. Returns their versions by the names of the services.
     pub(super) fn save(self) -> Result<Variables> {
-        let saved = self.0.into_iter().map(|Holder { service, kubectl, keys, .. }| {
+        let mut versions = Variables::new();
+        for Holder { service, kubectl, keys, .. } in self.0 {
             kubectl.create_namespace()?;
-            Ok((service.name.clone(), keys.save(&kubectl)?))
-        });
-        saved.collect()
+            versions.insert(service.name.clone(), keys.save(&kubectl)?);
+        }
+        Ok(versions)
     }
 }
 
@@ -92,30 +107,36 @@ impl<'s, 'a> Holder<'s, 'a> {
         let position = workload::position(&documents, &service.name);
         let workload = position.map(|position| documents.remove(position)).unwrap_or_default();
         let kubectl = Kubectl::new(&service.settings.destination).of(&workload);
-        let own = Secret::read(&kubectl, &service.name)?;
+        let service_secret = Secret::read(&kubectl, &service.name)?;
         let keys = Secret::read(&kubectl, &secret_name(service))?;
-        Ok(Self { service, kubectl, workload, own, keys })
+        Ok(Self { service, kubectl, workload, service_secret, keys })
     }
 
     /// Returns the value that the user gives to a variable.
     fn given(&self, name: &str) -> Option<&str> {
         let settings = &self.service.settings;
-        let kept = self.own.values.get(name).filter(|_| !settings.secret.contains_key(name));
-        kept.map(String::as_str).or(settings.value(name))
+        // The secret keeps its value unless the files have a secret entry with this name.
+        if !settings.secret.contains_key(name)
+            && let Some(stored) = self.service_secret.values.get(name)
+        {
+            return Some(stored.as_str());
+        }
+        settings.value(name)
     }
 
     fn has_own_key(&self) -> bool {
         self.given(OWN_KEY).is_some() || sets_key(&self.workload)
     }
 
-    fn plan_ring(&mut self, shifts: bool) -> Result<String> {
+    /// Plans the service's three private keys, and returns them.
+    fn plan_ring(&mut self, rotation: Rotation) -> Result<String> {
         if self.keys.is_unknown() {
             return Err(failure!("this account can't read the secret {}", self.keys.name).help(
                 format!("allow it, or give each manifest {OWN_KEY} and {PUBLIC_KEYS} in `env`"),
             ));
         }
         let ring = match self.keys.values.get(RING) {
-            Some(ring) if shifts => keys::shift(ring)?,
+            Some(ring) if rotation == Rotation::Shift => keys::shift(ring)?,
             Some(ring) => ring.clone(),
             None => keys::new_ring()?,
         };
@@ -123,26 +144,25 @@ impl<'s, 'a> Holder<'s, 'a> {
         Ok(ring)
     }
 
+    /// Plans the variables that the pods read. A service that isn't chosen keeps its present ones.
     fn plan_variables(&mut self, rings: &Rings, is_chosen: bool) -> Result<()> {
         let Service { name, package, .. } = self.service;
         let variables =
             Variables::from_iter(rings.variables(&package.name, self.given(PUBLIC_KEYS))?);
-        let lists = [&self.keys.values, &variables]
-            .map(|values| values.get(PUBLIC_KEYS).cloned().unwrap_or_default());
+        let stored_keys = self.keys.values.get(PUBLIC_KEYS).map_or("", String::as_str);
+        let planned_keys = variables.get(PUBLIC_KEYS).map_or("", String::as_str);
         if !is_chosen {
-            if lists[0] != lists[1] {
+            if stored_keys != planned_keys {
                 output::warning(format_args!(
                     "{name} lacks current keys until it is deployed; `doudou deploy --all` does that"
                 ));
             }
             return Ok(());
         }
-        let [before, after] = lists.each_ref().map(|list| {
-            list.split(',')
-                .filter_map(|entry| Some(entry.split_once(':')?.0))
-                .collect::<BTreeSet<_>>()
-        });
-        for gone in before.difference(&after) {
+
+        let trusted_before = key_owners(stored_keys);
+        let trusted_after = key_owners(planned_keys);
+        for gone in trusted_before.difference(&trusted_after) {
             output::warning(format_args!(
                 "{name} no longer trusts {gone}, which isn't in this workspace; to keep it, copy \
                  its public keys from its own secret to {PUBLIC_KEYS} of the profile"
@@ -157,6 +177,11 @@ impl<'s, 'a> Holder<'s, 'a> {
         self.keys.values.extend(variables);
         Ok(())
     }
+}
+
+/// Returns the names in a list of public keys, whose entries are `NAME:KEY`.
+fn key_owners(list: &str) -> BTreeSet<&str> {
+    list.split(',').filter_map(|entry| entry.split_once(':')).map(|(owner, _)| owner).collect()
 }
 
 /// Whether a workload sets the service's own key in `env`.

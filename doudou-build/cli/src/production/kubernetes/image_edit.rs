@@ -32,29 +32,18 @@ struct Collection {
 }
 
 /// Plans the replacement of a service's image in all containers that use it.
-///
-/// The service's container is found by the repository of its image, by its own name, by the name
-/// of its image, or as the only container.
 pub(super) fn replace_image(file: &mut TextFile, name: &str, image: &str) -> Result<()> {
     let path = files::shown(&file.path);
     let containers = containers(&file.text).context(format_args!("{path} is not valid YAML"))?;
-    let main: Vec<&Container> = containers.iter().filter(|container| !container.is_init).collect();
-    let rules: [&dyn Fn(&Container) -> bool; 4] = [
-        &|container| repository(&container.image.text) == repository(image),
-        &|container| container.name.as_ref().is_some_and(|own| own.text == name),
-        &|container| repository(&container.image.text).rsplit('/').next() == Some(name),
-        &|_| main.len() == 1,
-    ];
-    let own = rules
-        .iter()
-        .find_map(|rule| main.iter().find(|container| rule(container)))
-        .ok_or_else(|| {
-            failure!("can't tell which container in {path} runs {name}")
-                .help(format!("name it `{name}`"))
-        })?;
+    let Some(service) = service_container(&containers, name, image) else {
+        return Err(failure!("can't tell which container in {path} runs {name}")
+            .help(format!("name it `{name}`")));
+    };
+
+    // Aliases share the position of their anchor, which must be replaced only once.
     let mut ranges = BTreeMap::new();
     for Container { image: old, .. } in &containers {
-        if repository(&old.text) == repository(&own.image.text) {
+        if repository(&old.text) == repository(&service.image.text) {
             let start = offset(&file.text, old).ok_or_else(|| {
                 failure!("{path}:{}: can't replace this image", old.start.line + 1)
                     .help("write it as `image: NAME:TAG`, on one line and without escapes")
@@ -62,14 +51,38 @@ pub(super) fn replace_image(file: &mut TextFile, name: &str, image: &str) -> Res
             ranges.insert(start, start + old.text.trim().len());
         }
     }
-    ranges.into_iter().for_each(|(start, end)| file.replace(start..end, image));
+    for (start, end) in ranges {
+        file.replace(start..end, image);
+    }
     Ok(())
+}
+
+/// Finds the container of the service `name`: by the repository of its image, by its own name, by
+/// the name of its image, or as the only container. Init containers don't count.
+fn service_container<'a>(
+    containers: &'a [Container],
+    name: &str,
+    image: &str,
+) -> Option<&'a Container> {
+    let candidates = || containers.iter().filter(|container| !container.is_init);
+    let by_repository =
+        candidates().find(|container| repository(&container.image.text) == repository(image));
+    let by_name = candidates()
+        .find(|container| container.name.as_ref().is_some_and(|scalar| scalar.text == name));
+    let by_image_name = candidates()
+        .find(|container| repository(&container.image.text).rsplit('/').next() == Some(name));
+    let only = if candidates().count() == 1 { candidates().next() } else { None };
+    by_repository.or(by_name).or(by_image_name).or(only)
 }
 
 /// Returns an image reference without its tag and digest.
 fn repository(image: &str) -> &str {
     let image = image.trim().split('@').next().unwrap_or_default();
-    image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
+    match image.rsplit_once(':') {
+        // A colon before a slash begins the port of the registry.
+        Some((name, tag)) if !tag.contains('/') => name,
+        _ => image,
+    }
 }
 
 /// Returns the byte offset of a scalar's value, which follows its anchor, tag and quote.
@@ -77,12 +90,16 @@ fn offset(text: &str, scalar: &Scalar) -> Option<usize> {
     let start = scalar.start.index as usize;
     let end = scalar.end.index as usize;
     let written = text.get(start..end.min(text.len()))?.trim_end().trim_end_matches(['"', '\'']);
-    let value = Some(scalar.text.trim()).filter(|value| !value.is_empty())?;
+    let value = scalar.text.trim();
+    if value.is_empty() {
+        return None;
+    }
     let before = written.trim_end().strip_suffix(value)?;
-    // Otherwise the value begins with an escape.
-    (before.is_empty() || before.ends_with(['"', '\'', ' ', '\t'])).then_some(start + before.len())
+    let begins_with_escape = !before.is_empty() && !before.ends_with(['"', '\'', ' ', '\t']);
+    if begins_with_escape { None } else { Some(start + before.len()) }
 }
 
+/// Lists the containers and init containers in all documents of a manifest.
 fn containers(text: &str) -> Result<Vec<Container>, String> {
     let mut containers = Vec::new();
     let mut anchors = HashMap::new();
@@ -91,7 +108,9 @@ fn containers(text: &str) -> Result<Vec<Container>, String> {
         let child = match event.data {
             EventData::Scalar { value: text, anchor, .. } => {
                 let scalar = Rc::new(Scalar { text, start: event.start_mark, end: event.end_mark });
-                anchors.extend(anchor.map(|anchor| (anchor, Rc::clone(&scalar))));
+                if let Some(anchor) = anchor {
+                    anchors.insert(anchor, Rc::clone(&scalar));
+                }
                 Some(scalar)
             }
             EventData::Alias { anchor } => anchors.get(&anchor).cloned(),
@@ -101,7 +120,12 @@ fn containers(text: &str) -> Result<Vec<Container>, String> {
                 continue;
             }
             EventData::MappingEnd | EventData::SequenceEnd => {
-                containers.extend(open.pop().and_then(|closed| closed.container(open.last()?)));
+                if let Some(closed) = open.pop()
+                    && let Some(parent) = open.last()
+                    && let Some(container) = closed.container(parent)
+                {
+                    containers.push(container);
+                }
                 None
             }
             _ => continue,
@@ -114,6 +138,7 @@ fn containers(text: &str) -> Result<Vec<Container>, String> {
 }
 
 impl Collection {
+    /// Reads this mapping as a container, if its parent is a list of containers.
     fn container(&self, parent: &Self) -> Option<Container> {
         let is_init = match &*parent.key.as_ref()?.text {
             "containers" => false,
@@ -123,8 +148,15 @@ impl Collection {
         Some(Container { name: self.get("name"), image: self.get("image")?, is_init })
     }
 
+    /// Returns the value of a key in this mapping, if it is a scalar.
     fn get(&self, key: &str) -> Option<Rc<Scalar>> {
-        let mut pairs = self.children.chunks_exact(2);
-        pairs.find(|pair| pair[0].as_ref().is_some_and(|scalar| scalar.text == key))?[1].clone()
+        for pair in self.children.chunks_exact(2) {
+            if let [Some(name), value] = pair
+                && name.text == key
+            {
+                return value.clone();
+            }
+        }
+        None
     }
 }

@@ -103,11 +103,10 @@ impl Kubectl {
 
     pub(super) fn get(&self, kind: &str, name: &str) -> Result<Lookup> {
         match self.capture(&["get", kind, name, "-o", "json"]) {
-            Ok(json) => {
-                let object =
-                    json.parse().ok().filter(|object: &Value| object["metadata"]["name"] == name);
-                Ok(object.map_or(Lookup::Unknown, Lookup::Found))
-            }
+            Ok(json) => match json.parse::<Value>() {
+                Ok(object) if object["metadata"]["name"] == name => Ok(Lookup::Found(object)),
+                _ => Ok(Lookup::Unknown),
+            },
             Err(failure) if is_refusal(&failure, "NotFound") => Ok(Lookup::Missing),
             Err(failure) if is_refusal(&failure, "Forbidden") => Ok(Lookup::Unknown),
             Err(failure) if self.context.is_some() && failure.message.contains("context ") => {
@@ -135,9 +134,13 @@ impl Kubectl {
         self.send("delete", &["--ignore-not-found"], file, documents)
     }
 
+    /// Runs `kubectl VERB -f` on a temporary file with the documents, which is named like `file`.
     fn send(&self, verb: &str, flags: &[&str], file: &str, documents: &[Value]) -> Result<()> {
-        let name = Path::new(file).file_name().filter(|_| !Path::new(file).is_dir());
-        let name = name.map_or("manifests.yaml".into(), |name| name.to_string_lossy());
+        let file = Path::new(file);
+        let name = match file.file_name() {
+            Some(name) if !file.is_dir() => name.to_string_lossy(),
+            _ => "manifests.yaml".into(),
+        };
         let scratch = files::temporary()?;
         let path = scratch.path().join(&*name);
         let list = json!({"apiVersion": "v1", "kind": "List", "items": documents});
@@ -160,8 +163,10 @@ impl Kubectl {
         let child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let mut child = child.map_err(|error| tools::not_started(&command, &error))?;
-        // If kubectl ends early, its own message says why.
-        let _ = child.stdin.take().map(|mut pipe| pipe.write_all(object.to_string().as_bytes()));
+        if let Some(mut pipe) = child.stdin.take() {
+            // If kubectl ends early, its own message says why.
+            let _ = pipe.write_all(object.to_string().as_bytes());
+        }
         let output = child.wait_with_output().context("can't wait for kubectl")?;
         if !output.status.success() {
             let reason = String::from_utf8_lossy(&output.stderr);

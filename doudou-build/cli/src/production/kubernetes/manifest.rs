@@ -1,5 +1,6 @@
 //! Writes new manifests, and keeps the image and the generated settings of existing ones current.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use doudou_text::yaml::Node;
@@ -55,31 +56,57 @@ pub(in crate::production) fn plan<'a>(
     service: &Service<'a>,
     image: &str,
 ) -> Result<Vec<Edit>> {
-    let plan = |kind: Kind| {
-        let path = kind.path(service.package);
-        let settings = config_map(system, table, service, kind);
-        if !path.exists() {
-            return Ok(Edit::Create(path, render(table, service, kind, image, &settings)));
-        }
-        let mut file = TextFile::read(&path)?;
-        let begin = file.text.find(GENERATED);
-        let range = begin.and_then(|at| Some(at..at + file.text[at..].find(END)? + END.len()));
-        if let Some(range) = range {
-            let old = &file.text[range.clone()];
+    Kind::ALL.into_iter().map(|kind| plan_edit(system, table, service, kind, image)).collect()
+}
+
+/// Plans the creation or the update of one manifest.
+fn plan_edit<'a>(
+    system: &System<'a>,
+    table: &Table,
+    service: &Service<'a>,
+    kind: Kind,
+    image: &str,
+) -> Result<Edit> {
+    let path = kind.path(service.package);
+    let settings = config_map(system, table, service, kind);
+    if !path.exists() {
+        return Ok(Edit::Create(path, render(table, service, kind, image, &settings)));
+    }
+
+    let mut file = TextFile::read(&path)?;
+    if let Some(range) = generated_range(&file.text) {
+        let old = &file.text[range.clone()];
+        // The first line names the profile that wrote the settings.
+        let is_same_profile = old.lines().next() == settings.lines().next();
+        let new = if system.profile == PRODUCTION || is_same_profile {
+            settings
+        } else {
             // Another profile's push changes only the routes, which belong to the image.
-            let is_own =
-                system.profile == PRODUCTION || old.lines().next() == settings.lines().next();
-            let kept =
-                old.lines().filter(|line| !line.starts_with(routes::COMMENT) && *line != END);
-            let kept: String = kept.flat_map(|line| [line, "\n"]).collect();
-            let new =
-                if is_own { settings } else { kept + &routes::comments(table, service) + END };
-            file.replace(range, new.trim_end());
+            with_routes(old, &routes::comments(table, service))
+        };
+        file.replace(range, new.trim_end());
+    }
+    replace_image(&mut file, &service.name, image)?;
+    Ok(Edit::Update(file))
+}
+
+/// Returns the place of the generated settings in a manifest, including both marker comments.
+fn generated_range(text: &str) -> Option<Range<usize>> {
+    let start = text.find(GENERATED)?;
+    let length = text[start..].find(END)? + END.len();
+    Some(start..start + length)
+}
+
+/// Returns generated settings in which `comments` replace the comments that note public routes.
+fn with_routes(settings: &str, comments: &str) -> String {
+    let mut text = String::new();
+    for line in settings.lines() {
+        if !line.starts_with(routes::COMMENT) && line != END {
+            text.push_str(line);
+            text.push('\n');
         }
-        replace_image(&mut file, &service.name, image)?;
-        Ok(Edit::Update(file))
-    };
-    Kind::ALL.into_iter().map(plan).collect()
+    }
+    text + comments + END
 }
 
 /// Returns the data of the generated `ConfigMap`.
@@ -113,6 +140,7 @@ pub(super) fn fixed(service: &Service<'_>, kind: Kind) -> Vec<(&'static str, Str
     variables
 }
 
+/// Returns the generated part of a manifest: the `ConfigMap`, between its marker comments.
 fn config_map<'a>(system: &System<'a>, table: &Table, service: &Service<'a>, kind: Kind) -> String {
     let data = Node::from(json!({"data": settings(system, service, kind)})).to_yaml();
     let routes = routes::comments(table, service);
@@ -169,7 +197,7 @@ pub(super) fn render(
         Kind::StatefulSet => template!("kubernetes/statefulset.yaml"),
     };
     let has_rpcs = table.has_rpcs(&service.package.name);
-    let grpc = has_rpcs.then(|| format!(", {}", routes::grpc_entry(service)));
+    let grpc = if has_rpcs { format!(", {}", routes::grpc_entry(service)) } else { String::new() };
     fill(
         &[template, template!("kubernetes/shared.yaml")].concat(),
         &[
@@ -178,7 +206,7 @@ pub(super) fn render(
             ("settings", settings),
             ("image", image),
             ("port", &port.to_string()),
-            ("grpc", &grpc.unwrap_or_default()),
+            ("grpc", &grpc),
             ("gossip", &gossip.to_string()),
             ("ports", &items(&ports)),
             ("sources", &items(&sources)),

@@ -13,32 +13,36 @@ use crate::production::settings::Destination;
 /// Returns the platform of the nodes, such as `linux/amd64`. Among several, that of this machine is
 /// preferred, because it builds without emulation.
 pub(in crate::production) fn platform(destination: &Destination) -> Option<String> {
-    let kubectl = Kubectl::new(destination);
-    let query =
-        ["get", "nodes", "-l", "kubernetes.io/os=linux", "--request-timeout=5s", "-o", "json"];
-    let json = kubectl.context().and_then(|_| kubectl.capture(&query).ok()).unwrap_or_default();
-    let list: Value = json.parse().unwrap_or_default();
+    let list = list_nodes(&Kubectl::new(destination)).unwrap_or_default();
     let nodes = items(&list["items"]);
-    let mut found: BTreeSet<&str> =
+    let mut architectures: BTreeSet<&str> =
         nodes.map(|node| text(&node["status"]["nodeInfo"]["architecture"])).collect();
-    found.remove("");
-    let own = match ARCH {
+    architectures.remove("");
+    let local = match ARCH {
         "x86_64" => "amd64",
         "aarch64" => "arm64",
         other => other,
     };
-    let chosen = found.get(own).or(found.first());
+    let chosen = architectures.get(local).or(architectures.first());
     match chosen {
-        None if own != "amd64" => output::note(format_args!(
-            "the cluster's platform is unknown, so the image is built for this machine ({own}); most \
+        None if local != "amd64" => output::note(format_args!(
+            "the cluster's platform is unknown, so the image is built for this machine ({local}); most \
              clusters need --platform linux/amd64"
         )),
-        Some(chosen) if found.len() > 1 => output::warning(format_args!(
+        Some(chosen) if architectures.len() > 1 => output::warning(format_args!(
             "the cluster has nodes of {}, and the image is built for {chosen}; give the pods \
              `nodeSelector: {{ kubernetes.io/arch: {chosen} }}`, and set DOUDOU_PLATFORM in the profile",
-            output::list(&found)
+            output::list(&architectures)
         )),
         _ => {}
     }
     chosen.map(|architecture| format!("linux/{architecture}"))
+}
+
+/// Returns kubectl's list of the Linux nodes, or `None` without a context or after a failure.
+fn list_nodes(kubectl: &Kubectl) -> Option<Value> {
+    kubectl.context()?;
+    let query =
+        ["get", "nodes", "-l", "kubernetes.io/os=linux", "--request-timeout=5s", "-o", "json"];
+    kubectl.capture(&query).ok()?.parse().ok()
 }

@@ -32,7 +32,6 @@ pub(super) fn adapt<'a>(
     manifest: &mut Manifest,
     routes: &[Value],
 ) -> Result<Adapted> {
-    let plain = service.settings_name();
     let has_generated = !service.has_plain_manifest(kind);
     // A manifest of an earlier release has its defaults in `env`, and gets only the profile.
     let variables = if has_generated {
@@ -40,38 +39,29 @@ pub(super) fn adapt<'a>(
     } else {
         settings::values(&service.settings.public).collect()
     };
-    let settings = (!variables.is_empty())
-        .then(|| config_map(service, &variables, manifest.own_kubectl().namespace()));
-    if let Some(settings) = settings.as_ref().filter(|_| has_generated) {
-        for document in &mut manifest.documents {
-            template::rename(document, template::CONFIG_MAP, &plain, name(settings));
-        }
-        // A custom resource may read the settings under their plain name.
-        let is_read = manifest.documents.iter().any(|document| {
-            document["spec"].to_string().contains(&json!({"name": plain}).to_string())
-        });
-        let is_plain = |document: &Value| id(document) == format!("configmap/{plain}");
-        if let Some(shared) = manifest.documents.iter_mut().find(|document| is_plain(document)) {
-            shared["data"] = json!(variables);
-        }
-        manifest.retain(|document| is_read || !is_plain(document));
-    }
+    let settings = if variables.is_empty() {
+        None
+    } else {
+        Some(config_map(service, &variables, manifest.own_kubectl().namespace()))
+    };
     if let Some(settings) = &settings {
+        if has_generated {
+            replace_generated_settings(service, manifest, name(settings), &variables);
+        }
         manifest.documents.insert(0, settings.clone());
         manifest.position += 1;
     }
 
     let file = &manifest.file;
     let workload = &mut manifest.documents[manifest.position];
-    let grace = ["spec", "template", "spec", "terminationGracePeriodSeconds"];
-    let written = grace.iter().fold(&*workload, |value, key| &value[key]).as_u64();
-    if has_generated && written.is_some_and(|seconds| seconds < service.termination_seconds()) {
-        set(workload, &grace, service.termination_seconds());
+    if has_generated {
+        extend_grace_period(workload, service.termination_seconds());
     }
     set(workload, &["metadata", "annotations", workload::PROFILE], &*system.profile);
-    let empty = failure!("{file}: {} has no container", id(workload))
+
+    let no_container = failure!("{file}: {} has no container", id(workload))
         .help("delete the file, and `doudou push` writes it again");
-    let container = template::own_container(workload, &service.name).ok_or(empty)?;
+    let container = template::own_container(workload, &service.name).ok_or(no_container)?;
     if kind == Kind::StatefulSet {
         add_seeds(system, service, container);
     }
@@ -85,11 +75,48 @@ pub(super) fn adapt<'a>(
     Ok(Adapted { container: container.clone(), variables, settings })
 }
 
+/// Makes all pods read the `ConfigMap` `new_name` instead of the manifest's generated one, which is
+/// then removed unless another resource reads it.
+fn replace_generated_settings(
+    service: &Service<'_>,
+    manifest: &mut Manifest,
+    new_name: &str,
+    variables: &Variables,
+) {
+    let plain_name = service.settings_name();
+    for document in &mut manifest.documents {
+        template::rename(document, template::CONFIG_MAP, &plain_name, new_name);
+    }
+
+    // A custom resource may read the settings under their plain name.
+    let reference = json!({"name": plain_name}).to_string();
+    let is_still_read =
+        manifest.documents.iter().any(|document| document["spec"].to_string().contains(&reference));
+    let is_generated = |document: &Value| id(document) == format!("configmap/{plain_name}");
+    if let Some(generated) = manifest.documents.iter_mut().find(|document| is_generated(document)) {
+        generated["data"] = json!(variables);
+    }
+    if !is_still_read {
+        manifest.retain(|document| !is_generated(document));
+    }
+}
+
+/// Raises a workload's `terminationGracePeriodSeconds` to `minimum`, if it sets a lower one.
+fn extend_grace_period(workload: &mut Value, minimum: u64) {
+    let key = "terminationGracePeriodSeconds";
+    let written = workload["spec"]["template"]["spec"][key].as_u64();
+    if written.is_some_and(|seconds| seconds < minimum) {
+        set(workload, &["spec", "template", "spec", key], minimum);
+    }
+}
+
 /// Returns a `ConfigMap` whose name follows from its data. Pods of the previous release keep theirs.
 fn config_map(service: &Service<'_>, variables: &Variables, namespace: Option<&str>) -> Value {
     let name = format!("{}-{}", service.settings_name(), digest(&json!(variables)));
     let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
-    namespace.into_iter().for_each(|namespace| metadata["namespace"] = namespace.into());
+    if let Some(namespace) = namespace {
+        metadata["namespace"] = namespace.into();
+    }
     json!({
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -110,12 +137,12 @@ fn refer_to(container: &mut Value, config_map: &str) {
 
 /// Completes a list of seeds that the container sets itself, as those of earlier releases do.
 fn add_seeds<'a>(system: &System<'a>, service: &Service<'a>, container: &mut Value) {
-    let mut variables =
-        container.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten();
-    if let Some(seeds) = variables
-        .find(|variable| variable["name"] == "GDD_MEM_SEED" && variable["value"].is_string())
-        && text(&seeds["value"]).contains(&format!("{}{NODES}", service.name))
-    {
+    let Some(variables) = container.get_mut("env").and_then(Value::as_array_mut) else { return };
+    let seeds = variables
+        .iter_mut()
+        .find(|variable| variable["name"] == "GDD_MEM_SEED" && variable["value"].is_string());
+    let Some(seeds) = seeds else { return };
+    if text(&seeds["value"]).contains(&format!("{}{NODES}", service.name)) {
         seeds["value"] = system.seeds(service, NODES, text(&seeds["value"])).into();
     }
 }

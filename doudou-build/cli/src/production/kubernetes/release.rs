@@ -52,13 +52,13 @@ impl Release {
         let uses_gossip_key = reads(GOSSIP_SECRET);
         let mut secret = None;
         if reads(&service.name) && !manifest.documents.iter().any(is_provided) {
-            let mut own = Secret::read(&kubectl, &service.name)?;
+            let mut planned = Secret::read(&kubectl, &service.name)?;
             if let Some(unpublished) = &history.unpublished {
-                own.values.clone_from(&unpublished.values);
+                planned.values.clone_from(&unpublished.values);
             }
-            own.merge(&kubectl, &service.settings)?;
-            check_secret(service, &own, &container, &variables)?;
-            secret = Some(own);
+            planned.merge(&kubectl, &service.settings)?;
+            check_secret(service, &planned, &container, &variables)?;
+            secret = Some(planned);
         } else if let Some(entry) = service.settings.secret.values().next() {
             let file = &manifest.file;
             let source = files::shown(&entry.file);
@@ -71,29 +71,35 @@ impl Release {
         Ok(Self { manifest, service, secret, uses_gossip_key, versions, settings, routes, history })
     }
 
-    /// Refuses an image that a later one has replaced. `keeping` is the command that keeps that one.
-    pub(super) fn check_image(&self, keeping: &str) -> Result<()> {
-        let own = template::own_image(self.manifest.workload(), &self.service);
-        match own.zip(self.history.running_image.as_ref()) {
-            Some((own, running)) if self.history.is_superseded(&own, running) => Err(failure!(
-                "{} is out of date: it names {own}, but the newer {running} has replaced that",
+    /// Refuses an image that a later one has replaced. `keep_command` deploys with the later one.
+    pub(super) fn check_image(&self, keep_command: &str) -> Result<()> {
+        if let Some(declared) = template::own_image(self.manifest.workload(), &self.service)
+            && let Some(running) = &self.history.running_image
+            && self.history.is_superseded(&declared, running)
+        {
+            return Err(failure!(
+                "{} is out of date: it names {declared}, but the newer {running} has replaced that",
                 self.manifest.file
             )
             .help(format!(
-                "`{keeping}` deploys your settings with the running image; `doudou rollback` \
+                "`{keep_command}` deploys your settings with the running image; `doudou rollback` \
                  returns to an earlier release"
-            ))),
-            _ => Ok(()),
+            )));
         }
+        Ok(())
     }
 
     /// Replaces the manifest's image with the running one, whose public routes then stay too.
     pub(super) fn keep_image(&mut self) {
-        let own = template::own_image(self.manifest.workload(), &self.service);
-        let images = own.zip(self.history.running_image.as_ref());
-        let Some((own, running)) = images.filter(|(own, running)| own != *running) else { return };
+        let declared = template::own_image(self.manifest.workload(), &self.service);
+        let (Some(declared), Some(running)) = (declared, &self.history.running_image) else {
+            return;
+        };
+        if declared == *running {
+            return;
+        }
         for document in &mut self.manifest.documents {
-            template::replace_image(document, &own, running);
+            template::replace_image(document, &declared, running);
         }
         if let Some(good) = self.history.good() {
             self.routes.clone_from(&good.routes);
@@ -108,13 +114,35 @@ impl Release {
 
     /// Saves the secrets, records the release and applies it. `at` identifies the deployment.
     pub(super) fn apply(mut self, at: i64) -> Result<Vec<Rollout>> {
-        let own = self.manifest.own_kubectl();
+        let workload_kubectl = self.manifest.own_kubectl();
         if self.uses_gossip_key {
-            self.versions.insert(0, (GOSSIP_SECRET.to_owned(), gossip::ensure_key(&own)?));
+            let version = gossip::ensure_key(&workload_kubectl)?;
+            self.versions.insert(0, (GOSSIP_SECRET.to_owned(), version));
         }
         if let Some(secret) = self.secret.take() {
-            self.use_secret(&own, &secret)?;
+            self.use_secret(&workload_kubectl, &secret)?;
         }
+        self.annotate_secret_versions();
+
+        let record = self.record(at);
+        leave_out_existing_jobs(&mut self.manifest)?;
+        let Manifest { file, mut documents, position, kubectl, live } = self.manifest;
+        self.history.begin(&kubectl, record)?;
+        self.history.withdraw_routes(&self.routes)?;
+        workload::follow_cluster(&kubectl, &mut documents, Live::keep_scale)?;
+        kubectl.apply(&file, &documents)?;
+
+        if !workload::has_rollout(&documents[position]) {
+            // No rollout will complete this release, so its secret is published now.
+            self.history.publish_secret()?;
+            return Ok(Rollout::all(&kubectl, &documents, None));
+        }
+        Ok(Rollout::all(&kubectl, &documents, Some((live, self.history))))
+    }
+
+    /// Annotates pods with the versions of the shared secrets that they read, so that a new version
+    /// restarts them.
+    fn annotate_secret_versions(&mut self) {
         for document in &mut self.manifest.documents {
             let read =
                 self.versions.iter().filter(|(name, _)| template::reads_secret(document, name));
@@ -123,18 +151,6 @@ impl Release {
                 template::annotate(document, secret::VERSIONS, &versions);
             }
         }
-        let record = self.record(at);
-        leave_out_existing_jobs(&mut self.manifest)?;
-        let Manifest { file, mut documents, position, kubectl, live } = self.manifest;
-        self.history.begin(&kubectl, record)?;
-        self.history.withdraw_routes(&self.routes)?;
-        workload::follow_cluster(&kubectl, &mut documents, Live::keep_scale)?;
-        kubectl.apply(&file, &documents)?;
-        if !workload::has_rollout(&documents[position]) {
-            self.history.publish_secret()?;
-            return Ok(Rollout::all(&kubectl, &documents, None));
-        }
-        Ok(Rollout::all(&kubectl, &documents, Some((live, self.history))))
     }
 
     /// Gives all workloads an immutable copy of the service's secret, or else the secret itself.
@@ -146,10 +162,12 @@ impl Release {
                 self.history.preserve_secret(secret)?;
             }
         }
-        let mut copy = None;
-        if secret.is_managed() || secret.is_missing() {
-            copy = secret.freeze(kubectl, &secret.values, self.history.recent_secrets())?;
-        }
+
+        let copy = if secret.is_managed() || secret.is_missing() {
+            secret.freeze(kubectl, &secret.values, self.history.recent_secrets())?
+        } else {
+            None
+        };
         let Some(copy) = copy else {
             self.versions.push((secret.name.clone(), secret.save(kubectl)?));
             return Ok(());
@@ -157,7 +175,9 @@ impl Release {
         if secret.is_missing() {
             secret.save(kubectl)?;
         }
+
         for document in &mut self.manifest.documents {
+            // The copy exists only in the namespace of the service's workload.
             if kubectl.of(document) == *kubectl {
                 template::rename(document, template::SECRET, &secret.name, &copy);
             }

@@ -16,11 +16,25 @@ use crate::output;
 use crate::production::service::{Service, System};
 use crate::project::Workspace;
 
+/// A service that may be rolled back.
+struct Candidate<'s, 'a> {
+    service: &'s Service<'a>,
+    manifest: Manifest,
+    history: History,
+}
+
+impl Candidate<'_, '_> {
+    /// Returns the start of the service's last deployment.
+    fn last_deployed_at(&self) -> Option<i64> {
+        self.history.records.last().map(|record| record.at)
+    }
+}
+
 pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
     let timeout = rollout::timeout(&arguments.wait)?;
     let workspace = Workspace::load()?;
     let system = System::of_scope(&workspace, &arguments.scope)?;
-    let mut services = Vec::new();
+    let mut candidates = Vec::new();
     for service in system.chosen() {
         let kind = service.kind();
         // A new service may have no manifest yet.
@@ -29,50 +43,57 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
         }
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else { continue };
         let history = History::read(&manifest.own_kubectl(), &service.name, &manifest.live)?;
-        services.push((service, manifest, history));
+        candidates.push(Candidate { service, manifest, history });
     }
 
-    if services.is_empty() {
+    if candidates.is_empty() {
         return Err(failure!("no service has a manifest with a deployment or a stateful set")
             .help("`doudou push -r REGISTRY` writes the manifests"));
     }
 
     // The last deployment may have changed only some services.
-    let time = |history: &History| history.records.last().map(|record| record.at);
-    let latest = services.iter().map(|(.., history)| time(history)).max().flatten();
-    services.retain(|(.., history)| time(history) == latest);
-    if services.iter().all(|(.., history)| history.previous().is_none()) {
-        let names = services
-            .iter()
-            .map(|(own, _, history)| format!("{} ({})", own.name, history.kubectl.describe()));
+    let latest = candidates.iter().filter_map(Candidate::last_deployed_at).max();
+    candidates.retain(|candidate| candidate.last_deployed_at() == latest);
+    if candidates.iter().all(|candidate| candidate.history.previous().is_none()) {
+        let names = candidates.iter().map(|Candidate { service, history, .. }| {
+            format!("{} ({})", service.name, history.kubectl.describe())
+        });
         return Err(failure!("no earlier release is recorded for {}", output::list(names))
             .help("check out an earlier manifest and settings, and run `doudou deploy`"));
     }
 
-    let is_staying =
-        |other: &&Service<'_>| services.iter().all(|rollback| rollback.0.name != other.name);
-    for caller in
-        system.services.iter().filter(|service| !arguments.scope.all && is_staying(service))
-    {
-        for (callee, ..) in services.iter().filter(|rollback| order::calls(caller, rollback.0)) {
-            let caller = &caller.name;
-            let callee = &callee.name;
-            output::warning(format_args!(
-                "{caller} calls {callee}, and may need its newer version; if so, roll {caller} back too"
-            ));
-        }
+    if !arguments.scope.all {
+        warn_of_remaining_callers(&system, &candidates);
     }
-    let groups =
-        order::callees_first(services.into_iter().map(|rollback| (rollback.0, rollback)).collect());
+
+    let by_service = candidates.into_iter().map(|candidate| (candidate.service, candidate));
+    let groups = order::callees_first(by_service.collect());
+    // Callers go back first, because they may need the newer version of their callees.
     for group in groups.into_iter().rev() {
         let mut rollouts = Vec::new();
-        for (service, manifest, history) in group {
+        for Candidate { service, manifest, history } in group {
             rollouts.extend(apply_previous(&service.name, &manifest, history, &system.profile)?);
         }
         rollout::wait(rollouts, &timeout, None)?;
     }
     output::note("tables and your files are unchanged: `doudou deploy` goes forward again");
     Ok(())
+}
+
+/// Warns of each service that stays as it is, but calls one that is rolled back.
+fn warn_of_remaining_callers(system: &System<'_>, candidates: &[Candidate<'_, '_>]) {
+    for caller in &system.services {
+        if candidates.iter().any(|candidate| candidate.service.name == caller.name) {
+            continue;
+        }
+        for callee in candidates.iter().filter(|callee| order::calls(caller, callee.service)) {
+            let caller = &caller.name;
+            let callee = &callee.service.name;
+            output::warning(format_args!(
+                "{caller} calls {callee}, and may need its newer version; if so, roll {caller} back too"
+            ));
+        }
+    }
 }
 
 /// Applies the release before the latest one, if there is one.
@@ -87,14 +108,14 @@ fn apply_previous(
         return Ok(Vec::new());
     };
     let kubectl = &manifest.kubectl;
-    let own = history.kubectl.clone();
-    output::bold(format_args!("Rolling {name} back in {}", own.describe()));
+    let workload_kubectl = history.kubectl.clone();
+    output::bold(format_args!("Rolling {name} back in {}", workload_kubectl.describe()));
     bypass_unreadable_secret(name, &mut history, position)?;
     let mut record = history.records[position].clone();
     for image in workload::images(&record.workload) {
         output::line(format_args!("  {image}"));
     }
-    let live = Live::read(&own, &record.workload)?;
+    let live = Live::read(&workload_kubectl, &record.workload)?;
     set(&mut record.workload, &["metadata", "annotations", workload::PROFILE], own_profile);
     let documents = record.settings.iter().chain(record.others()).chain([&record.workload]);
     let mut documents: Vec<_> = documents.cloned().collect();
@@ -105,23 +126,38 @@ fn apply_previous(
     let undone = history.records.split_off(position + 1);
     // Older releases read the service's secret itself.
     history.publish_secret()?;
-    warn_of_shared_secret(name, &own, &record)?;
+    warn_of_shared_secret(name, &workload_kubectl, &record)?;
     history.withdraw_routes(&record.routes)?;
     workload::follow_cluster(kubectl, &mut documents, Live::copy_scale)?;
     kubectl.apply(&format!("{name}-release.yaml"), &documents)?;
     history.save()?;
-    let is_further = |other: &&Value| template::exists(other) && !record.has(other);
-    if record.others.is_some() {
-        for added in undone.iter().flat_map(Record::others).filter(is_further) {
-            workload::remove(&kubectl.of(added), added)?;
+    remove_newer_workloads(manifest, &record, &undone)?;
+    Ok(Rollout::all(kubectl, &documents, Some((live, history))))
+}
+
+/// Deletes the further workloads that the `undone` releases have and the `restored` one lacks. If
+/// `restored` has no record of such documents, it only warns of the workloads in the manifest.
+fn remove_newer_workloads(manifest: &Manifest, restored: &Record, undone: &[Record]) -> Result<()> {
+    let is_newer_workload =
+        |document: &Value| template::exists(document) && !restored.has(document);
+    if restored.others.is_some() {
+        for document in undone.iter().flat_map(Record::others) {
+            if is_newer_workload(document) {
+                workload::remove(&manifest.kubectl.of(document), document)?;
+            }
         }
-    } else {
-        let others = manifest.documents.iter().filter(|document| *document != manifest.workload());
-        for id in others.filter(is_further).filter(|document| document["kind"] != "Job").map(id) {
+        return Ok(());
+    }
+    for document in &manifest.documents {
+        if document != manifest.workload()
+            && is_newer_workload(document)
+            && document["kind"] != "Job"
+        {
+            let id = id(document);
             output::warning(format_args!("{id} has no earlier record, and stays as it is"));
         }
     }
-    Ok(Rollout::all(kubectl, &documents, Some((live, history))))
+    Ok(())
 }
 
 /// Makes the release at `position` read its own copy of the service's secret, if this account can't

@@ -28,9 +28,16 @@ pub(super) struct Rollout {
     workload: Value,
     /// Whether an operator is about to create a secret from another document of the manifest.
     awaits_secret: bool,
-    /// The workloads that a service's own one replaces, and its releases. All rollouts of its
-    /// manifest share them, and the last one to finish completes the release.
-    service: Option<Rc<(Live, History)>>,
+    /// The release that the workload belongs to. All rollouts of a service's manifest share it, and
+    /// the last one to finish completes it.
+    release: Option<Rc<PendingRelease>>,
+}
+
+/// A release of a service that is applied, but not ready yet.
+struct PendingRelease {
+    /// The workloads that it replaces.
+    live: Live,
+    history: History,
 }
 
 /// A running `kubectl rollout status`, which is ended when this is dropped.
@@ -46,7 +53,7 @@ struct Ongoing {
     outlook: Outlook,
     since: Instant,
     /// The time by which a controller has tried again to create a refused pod.
-    retried: Instant,
+    retried_by: Instant,
     is_reported: bool,
 }
 
@@ -66,7 +73,7 @@ impl Rollout {
         documents: &[Value],
         service: Option<(Live, History)>,
     ) -> Vec<Self> {
-        let service = service.map(Rc::new);
+        let release = service.map(|(live, history)| Rc::new(PendingRelease { live, history }));
         let awaits_secret =
             documents.iter().any(|document| text(&document["kind"]).ends_with("Secret"));
         let workloads = documents.iter().filter(|document| workload::has_rollout(document));
@@ -74,11 +81,12 @@ impl Rollout {
             kubectl: kubectl.of(workload),
             workload: workload.clone(),
             awaits_secret,
-            service: service.clone(),
+            release: release.clone(),
         };
         workloads.map(rollout).collect()
     }
 
+    /// Reports that the workload is ready, and completes the release if it was the last one.
     fn finish(&mut self) -> Result<()> {
         let id = id(&self.workload);
         if self.workload["spec"]["replicas"] == 0 {
@@ -87,18 +95,21 @@ impl Rollout {
         } else {
             output::line(format_args!("{id} is ready"));
         }
-        let Some((live, mut history)) = self.service.take().and_then(Rc::into_inner) else {
-            return Ok(());
-        };
+
+        // `into_inner` returns `None` while another rollout still holds the release.
+        let release = self.release.take().and_then(Rc::into_inner);
+        let Some(PendingRelease { live, mut history }) = release else { return Ok(()) };
         history.complete()?;
         live.remove_other(&history.kubectl)?;
         history.publish_routes()
     }
 
-    /// Adds the way back to a failure.
-    fn explain(&self, mut failure: Failure, way_back: Option<&str>) -> Failure {
-        let has_previous = self.service.as_ref().is_some_and(|state| state.1.previous().is_some());
-        if let Some(command) = way_back.filter(|_| has_previous) {
+    /// Adds the rollback command to a failure's help, if the service has an earlier good release.
+    fn explain(&self, mut failure: Failure, rollback_command: Option<&str>) -> Failure {
+        if let Some(command) = rollback_command
+            && let Some(release) = &self.release
+            && release.history.previous().is_some()
+        {
             let help = failure.help.get_or_insert_default();
             *help += &format!("\n      `{command}` returns to the last good release");
         }
@@ -106,8 +117,12 @@ impl Rollout {
     }
 }
 
-/// Waits until all workloads are ready. `way_back` is the command that undoes them.
-pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>) -> Result<()> {
+/// Waits until all workloads are ready. `rollback_command` is suggested after a failure.
+pub(super) fn wait(
+    rollouts: Vec<Rollout>,
+    timeout: &str,
+    rollback_command: Option<&str>,
+) -> Result<()> {
     let mut watches = Vec::new();
     for rollout in rollouts {
         let status = ["rollout", "status", &id(&rollout.workload), "--timeout", timeout];
@@ -128,7 +143,7 @@ pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>
                             output::list(watches.iter().map(|watch| id(&watch.rollout.workload)));
                         output::note(format_args!("applied, but not awaited: {others}"));
                     }
-                    return Err(failed.rollout.explain(failure, way_back));
+                    return Err(failed.rollout.explain(failure, rollback_command));
                 }
             }
         }
@@ -138,49 +153,68 @@ pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>
 
 impl Watch {
     fn is_ready(&mut self) -> Result<bool> {
-        let Rollout { kubectl, workload, awaits_secret, .. } = &self.rollout;
         match self.child.try_wait().context("can't wait for kubectl")? {
             Some(status) if status.success() => Ok(true),
-            Some(_) => Err(pods::diagnose(kubectl, workload).map_or_else(
-                || {
-                    let id = id(workload);
-                    let describe = kubectl.advice(&format!("describe {id}"));
-                    failure!("{id} did not become ready").help(describe)
-                },
-                |problem| problem.failure,
-            )),
-            None if self.inspected.elapsed() < POD_INSPECTION_INTERVAL => Ok(false),
+            Some(_) => Err(self.diagnose_failure()),
             None => {
-                let problem = pods::diagnose(kubectl, workload);
-                self.inspected = Instant::now();
-                let Some(problem) =
-                    problem.filter(|problem| !(problem.lacks_secret && *awaits_secret))
-                else {
-                    self.problem = None;
-                    return Ok(false);
-                };
-                self.endure(problem).map(|()| false)
+                if self.inspected.elapsed() >= POD_INSPECTION_INTERVAL {
+                    self.inspect_pods()?;
+                }
+                Ok(false)
+            }
+        }
+    }
+
+    /// Returns the reason why `kubectl rollout status` has failed.
+    fn diagnose_failure(&self) -> Failure {
+        let Rollout { kubectl, workload, .. } = &self.rollout;
+        if let Some(problem) = pods::diagnose(kubectl, workload) {
+            return problem.failure;
+        }
+        let id = id(workload);
+        let describe = kubectl.advice(&format!("describe {id}"));
+        failure!("{id} did not become ready").help(describe)
+    }
+
+    /// Looks for a problem of the pods. A missing secret is none if an operator is creating one.
+    fn inspect_pods(&mut self) -> Result<()> {
+        let problem = pods::diagnose(&self.rollout.kubectl, &self.rollout.workload);
+        self.inspected = Instant::now();
+        match problem {
+            Some(problem) if !(problem.lacks_secret && self.rollout.awaits_secret) => {
+                self.track(problem)
+            }
+            _ => {
+                self.problem = None;
+                Ok(())
             }
         }
     }
 
     /// Fails at a problem that won't pass, and reports one that persists.
-    fn endure(&mut self, problem: pods::Problem) -> Result<()> {
+    fn track(&mut self, problem: pods::Problem) -> Result<()> {
         let now = self.inspected;
         let outlook = problem.outlook;
-        let new = Ongoing {
+        // A change between `Crowded` and `Refused` continues the same problem. A change from or to
+        // `Open` begins a new one.
+        if let Some(earlier) = &self.problem
+            && (earlier.outlook == Outlook::Open) != (outlook == Outlook::Open)
+        {
+            self.problem = None;
+        }
+        let ongoing = self.problem.get_or_insert(Ongoing {
             outlook,
             since: now,
-            retried: now + PROBLEM_GRACE_PERIOD,
+            retried_by: now + PROBLEM_GRACE_PERIOD,
             is_reported: false,
-        };
-        self.problem.take_if(|old| (old.outlook == Outlook::Open) != (outlook == Outlook::Open));
-        let ongoing = self.problem.get_or_insert(new);
+        });
         if outlook == Outlook::Crowded {
             // The controller doubles its delay after each refusal.
-            ongoing.retried = now + (now - ongoing.since) + PROBLEM_GRACE_PERIOD;
+            ongoing.retried_by = now + (now - ongoing.since) + PROBLEM_GRACE_PERIOD;
         }
-        if outlook == Outlook::Lasting || outlook == Outlook::Refused && now >= ongoing.retried {
+
+        let is_refused_again = outlook == Outlook::Refused && now >= ongoing.retried_by;
+        if outlook == Outlook::Lasting || is_refused_again {
             return Err(problem.failure);
         }
         if !ongoing.is_reported && now - ongoing.since >= PROBLEM_GRACE_PERIOD {

@@ -29,9 +29,16 @@ const SETTINGS: &str =
 const H2C: &str = "kubernetes.io/h2c";
 const GRPC_PORT: u16 = 50051;
 
+/// The ports of a Kubernetes service to which the public routes lead.
+#[derive(Clone, Copy)]
+pub(in crate::production) struct BackendPorts {
+    pub(in crate::production) http: u16,
+    pub(in crate::production) grpc: u16,
+}
+
 /// Returns the port for gRPC in a new Kubernetes service. Its two ports must differ.
 pub(in crate::production) fn grpc_port(service: &Service<'_>) -> u16 {
-    GRPC_PORT + u16::from(service.port() == GRPC_PORT)
+    if service.port() == GRPC_PORT { GRPC_PORT + 1 } else { GRPC_PORT }
 }
 
 /// Returns the declaration of that port, as YAML.
@@ -43,13 +50,37 @@ pub(in crate::production) fn grpc_entry(service: &Service<'_>) -> String {
 pub(in crate::production) fn objects(
     table: &Table,
     service: &Service<'_>,
-    [http_port, grpc_port]: [u16; 2],
+    ports: BackendPorts,
     namespace: Option<&str>,
 ) -> Result<Vec<Value>> {
-    let (gateway, host) =
-        service.settings.gateway.as_ref().zip(host(service)?).ok_or_else(|| {
-            failure!("the routes of {} need a Gateway and a host name", service.name).help(SETTINGS)
-        })?;
+    let (Some(gateway), Some(host)) = (&service.settings.gateway, host(service)?) else {
+        return Err(failure!("the routes of {} need a Gateway and a host name", service.name)
+            .help(SETTINGS));
+    };
+    let parent = parent_reference(gateway)?;
+
+    let (rpcs, routes): (Vec<_>, Vec<_>) =
+        table.of(&service.package.name).partition(|route| route.is_rpc);
+    let mut rules = gateway::kubernetes::rules(&routes, &service.name, ports.http);
+    rules.extend(gateway::kubernetes::rules(&rpcs, &service.name, ports.grpc));
+    let objects = (1..).zip(rules).map(|(number, rules)| {
+        let name = format!("{}-public-{number}", service.name);
+        let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
+        if let Some(namespace) = namespace {
+            metadata["namespace"] = namespace.into();
+        }
+        json!({
+            "apiVersion": "gateway.networking.k8s.io/v1",
+            "kind": "HTTPRoute",
+            "metadata": metadata,
+            "spec": {"parentRefs": [parent], "hostnames": [host], "rules": rules},
+        })
+    });
+    Ok(objects.collect())
+}
+
+/// Converts the value of `DOUDOU_GATEWAY` to an item of a route's `parentRefs`.
+fn parent_reference(gateway: &str) -> Result<Value> {
     let is_valid = gateway.split('/').all(is_dns_name);
     let mut parent = match gateway.split('/').collect::<Vec<_>>()[..] {
         [name] if is_valid => json!({"name": name}),
@@ -65,22 +96,7 @@ pub(in crate::production) fn objects(
     // The server would add these defaults, and a GitOps tool would then see a difference.
     parent["group"] = "gateway.networking.k8s.io".into();
     parent["kind"] = "Gateway".into();
-    let (rpcs, routes): (Vec<_>, Vec<_>) =
-        table.of(&service.package.name).partition(|route| route.is_rpc);
-    let mut rules = gateway::kubernetes::rules(&routes, &service.name, http_port);
-    rules.extend(gateway::kubernetes::rules(&rpcs, &service.name, grpc_port));
-    let objects = (1..).zip(rules).map(|(number, rules)| {
-        let name = format!("{}-public-{number}", service.name);
-        let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
-        namespace.into_iter().for_each(|namespace| metadata["namespace"] = namespace.into());
-        json!({
-            "apiVersion": "gateway.networking.k8s.io/v1",
-            "kind": "HTTPRoute",
-            "metadata": metadata,
-            "spec": {"parentRefs": [parent], "hostnames": [host], "rules": rules},
-        })
-    });
-    Ok(objects.collect())
+    Ok(parent)
 }
 
 /// Returns the comments with which `push` notes the public routes of an image in its manifest.
@@ -105,6 +121,7 @@ pub(super) fn prepare(
     }
     let objects = of_manifest(system, table, service, manifest)?;
     if !objects.is_empty() {
+        // Fail before anything is changed if the cluster lacks the Gateway API.
         live(&kubectl, &service.name)?;
     }
     Ok(objects)
@@ -128,32 +145,57 @@ pub(super) fn of_manifest(
         ));
         return Ok(Vec::new());
     }
-    // The image may still have the method without the checks that were added with `#[expose]`.
-    let text = fs::read_to_string(&manifest.file).context(&manifest.file)?;
-    let is_new = |route: &&str| text.contains(GENERATED) && text.lines().all(|line| line != *route);
-    if let Some((_, route)) = wanted.lines().find(is_new).and_then(|line| line.split_once(": ")) {
-        return Err(failure!("{route} isn't public in the image of {}", manifest.file)
-            .help("run `doudou push` first"));
-    }
-    let own = format!("service/{}", service.name);
-    let backend = manifest.documents.iter().find(|document| id(document) == own);
-    let ports = || backend.into_iter().flat_map(|backend| items(&backend["spec"]["ports"]));
-    let number = |port: &Value| u16::try_from(port["port"].as_u64()?).ok();
-    let port = ports().min_by_key(|port| port["name"] != "http");
-    let port = port.and_then(number).ok_or_else(|| {
-        failure!("{} has no {own}", manifest.file).help("add one: the public routes lead to it")
-    })?;
-    let grpc = ports().find(|port| port["appProtocol"] == H2C).and_then(number);
-    if grpc.is_none() && table.has_rpcs(&service.package.name) {
-        return Err(failure!("{}: {own} has no port for the public gRPC methods", manifest.file)
-            .help(format!("add this to its `ports`: {}", grpc_entry(service))));
-    }
-    let objects =
-        objects(table, service, [port, grpc.unwrap_or(port)], manifest.own_kubectl().namespace())?;
+    check_pushed(manifest, &wanted)?;
+    let ports = backend_ports(table, service, manifest)?;
+    let objects = objects(table, service, ports, manifest.own_kubectl().namespace())?;
     warn_of_untrusted_proxy(system, service);
     Ok(objects)
 }
 
+/// Refuses a route that `push` hasn't noted in the manifest: the image may still have the method
+/// without the checks that were added with `#[expose]`. `wanted` is the result of [`comments`].
+fn check_pushed(manifest: &Manifest, wanted: &str) -> Result<()> {
+    let text = fs::read_to_string(&manifest.file).context(&manifest.file)?;
+    // `push` notes the routes in the generated settings, which an earlier manifest lacks.
+    if !text.contains(GENERATED) {
+        return Ok(());
+    }
+    let missing = wanted.lines().find(|comment| text.lines().all(|line| line != *comment));
+    if let Some(comment) = missing
+        && let Some((_, route)) = comment.split_once(": ")
+    {
+        return Err(failure!("{route} isn't public in the image of {}", manifest.file)
+            .help("run `doudou push` first"));
+    }
+    Ok(())
+}
+
+/// Reads the ports of the Kubernetes service in a manifest.
+fn backend_ports(
+    table: &Table,
+    service: &Service<'_>,
+    manifest: &Manifest,
+) -> Result<BackendPorts> {
+    let backend_id = format!("service/{}", service.name);
+    let backend = manifest.documents.iter().find(|document| id(document) == backend_id);
+    let ports = || backend.into_iter().flat_map(|backend| items(&backend["spec"]["ports"]));
+    let number = |port: &Value| u16::try_from(port["port"].as_u64()?).ok();
+
+    let http = ports().find(|port| port["name"] == "http").or_else(|| ports().next());
+    let Some(http) = http.and_then(number) else {
+        return Err(failure!("{} has no {backend_id}", manifest.file)
+            .help("add one: the public routes lead to it"));
+    };
+    let grpc = ports().find(|port| port["appProtocol"] == H2C).and_then(number);
+    if grpc.is_none() && table.has_rpcs(&service.package.name) {
+        let file = &manifest.file;
+        return Err(failure!("{file}: {backend_id} has no port for the public gRPC methods")
+            .help(format!("add this to its `ports`: {}", grpc_entry(service))));
+    }
+    Ok(BackendPorts { http, grpc: grpc.unwrap_or(http) })
+}
+
+/// Lists the `HTTPRoute`s of a service in the cluster.
 fn live(kubectl: &Kubectl, service: &str) -> Result<Vec<Value>> {
     let json = kubectl.capture(&["get", KIND, "-l", &format!("{SERVICE}={service}"), "-o", "json"]);
     let json = json.map_err(|failure| {
@@ -175,14 +217,13 @@ pub(super) fn withdraw(kubectl: &Kubectl, service: &str, next: &[Value]) -> Resu
     let kept: Vec<_> = rules.flat_map(|rule| items(&rule["matches"])).collect();
     for object in live(kubectl, service)? {
         let mut rules: Vec<_> = items(&object["spec"]["rules"]).cloned().collect();
+        for rule in &mut rules {
+            let conditions = items(&rule["matches"]).filter(|condition| kept.contains(condition));
+            let conditions: Value = conditions.cloned().collect();
+            rule["matches"] = conditions;
+        }
         // A rule without conditions would match every request.
-        rules.retain_mut(|rule| {
-            rule["matches"] = items(&rule["matches"])
-                .filter(|condition| kept.contains(condition))
-                .cloned()
-                .collect();
-            rule["matches"] != json!([])
-        });
+        rules.retain(|rule| rule["matches"] != json!([]));
         if rules.is_empty() {
             kubectl.run(&["delete", KIND, name(&object)])?;
         } else if object["spec"]["rules"] != json!(rules) {

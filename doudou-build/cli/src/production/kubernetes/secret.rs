@@ -96,15 +96,23 @@ impl Secret {
     /// Plans the changes from the copy `before` to the copy `after`, except for the values that were
     /// changed here meanwhile. Returns `None` if this command may not change it.
     pub(super) fn with_changes(mut self, before: Option<&Self>, after: &Self) -> Option<Self> {
+        if !self.is_managed() || !after.is_managed() {
+            return None;
+        }
         let before = before.filter(|copy| copy.is_managed()).map(|copy| &copy.values);
         for name in after.values.keys().chain(before.into_iter().flat_map(Variables::keys)) {
-            if before.is_none_or(|before| before.get(name) == self.values.get(name)) {
+            let was_changed_here =
+                before.is_some_and(|before| before.get(name) != self.values.get(name));
+            if was_changed_here {
+                continue;
+            }
+            if let Some(value) = after.values.get(name) {
+                self.values.insert(name.clone(), value.clone());
+            } else {
                 self.values.remove(name);
-                self.values
-                    .extend(after.values.get(name).map(|value| (name.clone(), value.clone())));
             }
         }
-        (self.is_managed() && after.is_managed()).then_some(self)
+        Some(self)
     }
 
     /// Returns the name of an immutable copy with some values: one of the `known` copies, or a new
@@ -161,9 +169,10 @@ impl Secret {
         let stored = self.stored();
         let mut data = self.live.as_found().map(data_of).unwrap_or_default();
         data.retain(|name, _| values.contains_key(name));
-        for (name, value) in values.iter().filter(|(name, value)| stored.get(*name) != Some(value))
-        {
-            data.insert(name.clone(), BASE64_STANDARD.encode(value).into());
+        for (name, value) in values {
+            if stored.get(name) != Some(value) {
+                data.insert(name.clone(), BASE64_STANDARD.encode(value).into());
+            }
         }
         data
     }
@@ -172,26 +181,7 @@ impl Secret {
     pub(super) fn save(&self, kubectl: &Kubectl) -> Result<String> {
         let name = &self.name;
         let values = &self.values;
-        let Lookup::Found(live) = &self.live else {
-            return match kubectl.save(&new(name, self.data(values))) {
-                Ok(version) => {
-                    output::line(format_args!("Created the secret {name}"));
-                    Ok(version)
-                }
-                Err(failure)
-                    if self.is_unknown()
-                        && ["Forbidden", "AlreadyExists"]
-                            .iter()
-                            .any(|reason| is_refusal(&failure, reason)) =>
-                {
-                    output::note(format_args!(
-                        "this account can't read or change the secret {name}"
-                    ));
-                    Ok(String::new())
-                }
-                Err(failure) => Err(failure),
-            };
-        };
+        let Lookup::Found(live) = &self.live else { return self.create(kubectl) };
         let stored = decode(live);
         if stored == *values {
             return Ok(text(&live["metadata"]["resourceVersion"]).to_owned());
@@ -203,6 +193,29 @@ impl Secret {
         let names = output::list(names.filter(|name| values.get(*name) != stored.get(*name)));
         output::line(format_args!("Changed {names} in the secret {name}"));
         Ok(version)
+    }
+
+    /// Creates the secret, and returns its version. If the account can't read the secret, a refusal
+    /// is no error, and the version is empty.
+    fn create(&self, kubectl: &Kubectl) -> Result<String> {
+        let name = &self.name;
+        match kubectl.save(&new(name, self.data(&self.values))) {
+            Ok(version) => {
+                output::line(format_args!("Created the secret {name}"));
+                Ok(version)
+            }
+            Err(failure) => {
+                let is_refused =
+                    is_refusal(&failure, "Forbidden") || is_refusal(&failure, "AlreadyExists");
+                if self.is_unknown() && is_refused {
+                    output::note(format_args!(
+                        "this account can't read or change the secret {name}"
+                    ));
+                    return Ok(String::new());
+                }
+                Err(failure)
+            }
+        }
     }
 }
 

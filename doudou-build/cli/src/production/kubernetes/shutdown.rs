@@ -24,8 +24,16 @@ struct Deletion {
     kept: Vec<Value>,
     /// The resources and their place, for the user.
     description: String,
-    /// The name of the service that the manifest belongs to, its client and its workloads.
-    service: Option<(String, Kubectl, Live)>,
+    /// The service that the manifest belongs to.
+    service: Option<DeployedService>,
+}
+
+/// A service, which has resources in the cluster that its manifest doesn't list.
+struct DeployedService {
+    name: String,
+    /// The client for the namespace of its workload.
+    kubectl: Kubectl,
+    live: Live,
 }
 
 pub(in crate::production) fn shutdown(arguments: &Shutdown) -> Result<()> {
@@ -100,10 +108,11 @@ impl Deletion {
     }
 
     fn of_service(name: &str, manifest: Manifest) -> Result<Self> {
-        let own = manifest.own_kubectl();
+        let place = manifest.own_kubectl();
         let Manifest { file, kubectl, documents, live, .. } = manifest;
-        let deletion = Self::new(file, kubectl, &own, documents, &live)?;
-        Ok(Self { service: Some((name.to_owned(), own, live)), ..deletion })
+        let deletion = Self::new(file, kubectl, &place, documents, &live)?;
+        let service = DeployedService { name: name.to_owned(), kubectl: place, live };
+        Ok(Self { service: Some(service), ..deletion })
     }
 
     fn run(&self) -> Result<()> {
@@ -115,7 +124,8 @@ impl Deletion {
             let kept = output::list(self.kept.iter().map(id));
             output::note(format_args!("not deleted, because they may hold data: {kept}"));
         }
-        let Some((name, kubectl, live)) = &self.service else { return Ok(()) };
+
+        let Some(DeployedService { name, kubectl, live }) = &self.service else { return Ok(()) };
         live.remove_other(kubectl)?;
         if routes::exist(kubectl, name) {
             routes::withdraw(kubectl, name, &[])?;

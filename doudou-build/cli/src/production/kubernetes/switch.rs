@@ -18,6 +18,12 @@ use crate::{files, output};
 /// The scalars of a manifest, by their paths.
 type Fields = BTreeMap<String, Value>;
 
+/// The fields of one manifest, without and with the user's edits.
+struct Versions {
+    unedited: Fields,
+    edited: Fields,
+}
+
 /// Parts of the paths that the manifests of earlier versions lack without an edit.
 const ADDED_LATER: [&str; 2] = ["poddisruptionbudget/", "topologySpreadConstraints"];
 /// Maximum number of edits in the error.
@@ -66,8 +72,8 @@ pub(super) fn check_edits(
         fields(service, &doudou_build::tooling::yaml_documents(&text).unwrap_or_default())
     };
     let lost = lost_edits(
-        [&unedited(old_kind), &fields(service, &old)],
-        [&unedited(kind), &fields(service, &new.documents)],
+        &Versions { unedited: unedited(old_kind), edited: fields(service, &old) },
+        &Versions { unedited: unedited(kind), edited: fields(service, &new.documents) },
     );
     if !lost.is_empty() {
         let old = files::shown(&path);
@@ -84,27 +90,37 @@ pub(super) fn check_edits(
     Ok(())
 }
 
-/// Returns the paths of the lost edits. Each pair has a manifest without and with its edits.
-fn lost_edits([old_base, old]: [&Fields; 2], [new_base, new]: [&Fields; 2]) -> Vec<String> {
-    let paths: BTreeSet<_> = old.keys().chain(old_base.keys()).collect();
-    let is_lost = |path: &&String| {
-        let before = old.get(*path);
-        let after = new.get(*path);
-        let is_version = before.is_none() && ADDED_LATER.iter().any(|part| path.contains(part));
-        before != old_base.get(*path)
-            && after != before
-            && after == new_base.get(*path)
-            && !is_version
-    };
-    paths.into_iter().filter(is_lost).cloned().collect()
+/// Returns the paths at which `old` has an edit that `new` neither repeats nor replaces.
+fn lost_edits(old: &Versions, new: &Versions) -> Vec<String> {
+    let paths: BTreeSet<&String> = old.edited.keys().chain(old.unedited.keys()).collect();
+    let mut lost = Vec::new();
+    for path in paths {
+        let old_value = old.edited.get(path);
+        let new_value = new.edited.get(path);
+        let predates_field =
+            old_value.is_none() && ADDED_LATER.iter().any(|part| path.contains(part));
+        let is_edit = old_value != old.unedited.get(path) && !predates_field;
+        let is_repeated = new_value == old_value;
+        let is_replaced = new_value != new.unedited.get(path);
+        if is_edit && !is_repeated && !is_replaced {
+            lost.push(path.clone());
+        }
+    }
+    lost
 }
 
+/// Flattens a manifest, without its generated settings. The paths of the service's workload begin
+/// with `workload`, so that they are the same for both kinds.
 fn fields(service: &Service<'_>, documents: &[Value]) -> Fields {
-    let own = workload::position(documents, &service.name);
+    let workload_position = workload::position(documents, &service.name);
     let mut pending = Vec::new();
     for (position, document) in documents.iter().enumerate() {
         if id(document) != format!("configmap/{}", service.settings_name()) {
-            let path = if Some(position) == own { "workload".to_owned() } else { id(document) };
+            let path = if Some(position) == workload_position {
+                "workload".to_owned()
+            } else {
+                id(document)
+            };
             pending.push((path, document));
         }
     }
@@ -116,14 +132,23 @@ fn fields(service: &Service<'_>, documents: &[Value]) -> Fields {
                     .extend(members.iter().map(|(key, member)| (format!("{path}.{key}"), member)));
             }
             // The two kinds have lists of different lengths, so items are known by their names.
-            Value::Array(items) => pending.extend(items.iter().enumerate().map(|(index, item)| {
-                let names = [item, &item["secretRef"], &item["configMapRef"]];
-                let name = names.iter().find_map(|named| named["name"].as_str());
-                (format!("{path}[{}]", name.map_or_else(|| index.to_string(), str::to_owned)), item)
-            })),
+            Value::Array(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    let key = item_name(item).map_or_else(|| index.to_string(), str::to_owned);
+                    pending.push((format!("{path}[{key}]"), item));
+                }
+            }
             Value::Null => {}
-            scalar => drop(fields.insert(path, scalar.clone())),
+            scalar => {
+                fields.insert(path, scalar.clone());
+            }
         }
     }
     fields
+}
+
+/// Returns the name of a list's item, or of the secret or `ConfigMap` that it refers to.
+fn item_name(item: &Value) -> Option<&str> {
+    let candidates = [item, &item["secretRef"], &item["configMapRef"]];
+    candidates.into_iter().find_map(|named| named["name"].as_str())
 }

@@ -11,6 +11,7 @@ pub(super) const CONFIG_MAP: [&str; 3] = ["configMapRef", "configMapKeyRef", "co
 /// The keys under which pods refer to a secret.
 pub(super) const SECRET: [&str; 3] = ["secretRef", "secretKeyRef", "secret"];
 
+/// Whether a document has a pod template.
 pub(super) fn exists(document: &Value) -> bool {
     KINDS.contains(&text(&document["kind"]))
 }
@@ -51,6 +52,7 @@ pub(super) fn rename(document: &mut Value, keys: [&str; 3], old: &str, new: &str
 }
 
 pub(super) fn reads_secret(document: &Value, name: &str) -> bool {
+    // Renaming the secret to itself, in a copy, only searches for it.
     rename(&mut document.clone(), SECRET, name, name)
 }
 

@@ -12,7 +12,7 @@ use crate::production::settings::{self, Settings};
 use crate::{files, output};
 
 /// Returns the entry of a variable in a container's `env`.
-fn written<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
+fn env_entry<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
     items(&container["env"]).filter(|variable| variable["name"] == name).last()
 }
 
@@ -23,19 +23,14 @@ pub(super) fn check_secret(
     container: &Value,
     variables: &Variables,
 ) -> Result<()> {
-    let known = [&*service.name, GOSSIP_SECRET];
-    let has_other_sources = items(&container["envFrom"]).any(|source| {
-        !text(&source["configMapRef"]["name"]).starts_with(&service.settings_name())
-            && !known.contains(&text(&source["secretRef"]["name"]))
-    });
-    if has_other_sources {
+    // A source whose content is unknown may provide any variable.
+    if has_other_sources(service, container) {
         return Ok(());
     }
     let is_set = |name: &str| {
-        secret.values.contains_key(name)
-            // The generated seeds list only this workspace.
-            || variables.contains_key(name) && name != "GDD_MEM_SEED"
-            || written(container, name).is_some()
+        // The generated seeds list only this workspace.
+        let is_in_settings = variables.contains_key(name) && name != "GDD_MEM_SEED";
+        secret.values.contains_key(name) || is_in_settings || env_entry(container, name).is_some()
     };
     let file = &service.settings.secret_file;
     let has_database = ["DATABASE_URL", "DB_HOST"].into_iter().any(is_set);
@@ -51,15 +46,33 @@ pub(super) fn check_secret(
         )
         .help(format!("write DATABASE_URL=… into {file}, from which the secret is created")));
     }
-    if secret.values.get("DATABASE_URL").is_some_and(|url| url.starts_with("sqlite:"))
-        && items(&container["volumeMounts"]).all(|mount| mount["name"] == "tmp")
-    {
+
+    let uses_sqlite =
+        secret.values.get("DATABASE_URL").is_some_and(|url| url.starts_with("sqlite:"));
+    let has_data_volume = items(&container["volumeMounts"]).any(|mount| mount["name"] != "tmp");
+    if uses_sqlite && !has_data_volume {
         output::warning(format_args!(
             "{} uses SQLite: each pod has its own data, and loses it when it is replaced",
             service.name
         ));
     }
-    service.settings.note_missing(|name| is_set(name) || name == "DATABASE_URL" && has_database);
+    service.settings.note_missing(|name| is_set(name) || (name == "DATABASE_URL" && has_database));
+    warn_of_overridden(service, secret);
+    Ok(())
+}
+
+/// Whether a container's `envFrom` has a source other than the generated settings, the service's
+/// secret and the gossip key.
+fn has_other_sources(service: &Service<'_>, container: &Value) -> bool {
+    let known_secrets = [&*service.name, GOSSIP_SECRET];
+    items(&container["envFrom"]).any(|source| {
+        !text(&source["configMapRef"]["name"]).starts_with(&service.settings_name())
+            && !known_secrets.contains(&text(&source["secretRef"]["name"]))
+    })
+}
+
+/// Warns of the public settings for which the secret has another value that no file sets.
+fn warn_of_overridden(service: &Service<'_>, secret: &Secret) {
     for (name, entry) in &service.settings.public {
         if !service.settings.secret.contains_key(name)
             && secret.values.get(name).is_some_and(|value| *value != entry.value)
@@ -69,21 +82,25 @@ pub(super) fn check_secret(
             output::warning(format_args!("{place}: the secret `{secret}` overrides {name}"));
         }
     }
-    Ok(())
 }
 
 /// Refuses public routes below another root path than the pods will have.
 pub(super) fn check_root(service: &Service<'_>, file: &str, container: &Value) -> Result<()> {
     let root = service.settings.config.route_root_path.as_str();
-    let fixed = written(container, "GDD_ROUTE_ROOT_PATH").map(|variable| text(&variable["value"]));
-    if fixed.is_some_and(|fixed| fixed.replace("$$", "$").trim_end_matches('/') != root) {
+    let Some(variable) = env_entry(container, "GDD_ROUTE_ROOT_PATH") else { return Ok(()) };
+    if unescaped_value(variable).trim_end_matches('/') != root {
         return Err(failure!("{file} has another GDD_ROUTE_ROOT_PATH than the public routes")
             .help(format!("write `{root}` in its `env` and before the paths of its probes")));
     }
     Ok(())
 }
 
-/// Warns of the settings that lose against the container's `env`.
+/// Returns the value of an entry of `env`, in which `$$` stands for `$`.
+fn unescaped_value(variable: &Value) -> String {
+    text(&variable["value"]).replace("$$", "$")
+}
+
+/// Warns of the settings that have no effect, because the container's `env` overrides them.
 pub(super) fn warn_of_hidden(
     service: &Service<'_>,
     kind: Kind,
@@ -98,14 +115,15 @@ pub(super) fn warn_of_hidden(
         inherited.iter().filter(|(name, _)| has_generated && !secret.contains_key(*name));
     let fixed = manifest::fixed(service, kind);
     for (name, entry) in secret.iter().chain(public).chain(inherited) {
-        let Some(variable) = written(container, name) else { continue };
+        let Some(variable) = env_entry(container, name) else { continue };
         // The manifest has the parsed form of a committed value.
-        let parsed =
-            fixed.iter().find(|variable| variable.0 == name).filter(|_| !secret.contains_key(name));
-        let wanted = parsed.map_or(&entry.value, |(_, value)| value);
-        if variable.get("valueFrom").is_some()
-            || text(&variable["value"]).replace("$$", "$") != *wanted
-        {
+        let parsed = if secret.contains_key(name) {
+            None
+        } else {
+            fixed.iter().find(|(fixed_name, _)| fixed_name == name).map(|(_, value)| value)
+        };
+        let wanted = parsed.unwrap_or(&entry.value);
+        if variable.get("valueFrom").is_some() || unescaped_value(variable) != *wanted {
             let parts = if parsed.is_some() { ", with the ports and probes" } else { "" };
             output::warning(format_args!(
                 "{}: {name} has no effect, because {file} sets it in `env`; change it there{parts}",

@@ -68,12 +68,12 @@ pub(super) fn in_effect(live: &Value) -> Option<Value> {
         |workload| containers(workload).map(|container| &container["envFrom"]).collect::<Vec<_>>();
     // `kubectl rollout undo` changes the sources too.
     if is_rolled_out(live) && sources(&applied) == sources(live) {
-        let own = applied.pointer_mut("/spec/template/spec/containers")?.as_array_mut()?;
-        for (own, live) in own.iter_mut().zip(containers(live)) {
-            if own["name"] == live["name"]
-                && !is_same_image(text(&own["image"]), text(&live["image"]))
+        let declared = applied.pointer_mut("/spec/template/spec/containers")?.as_array_mut()?;
+        for (declared, running) in declared.iter_mut().zip(containers(live)) {
+            if declared["name"] == running["name"]
+                && !is_same_image(text(&declared["image"]), text(&running["image"]))
             {
-                set(own, &["image"], live["image"].clone());
+                set(declared, &["image"], running["image"].clone());
             }
         }
     }
@@ -103,15 +103,25 @@ pub(super) fn follow_cluster(
         let live = Live::read(&kubectl.of(workload), workload)?;
         scale(&live, workload);
         // The server copies the account to a deprecated field, and would restore it from there.
-        let has_account = |workload: &Value| {
-            let pod = &workload["spec"]["template"]["spec"];
-            pod["serviceAccountName"].is_string() || pod["serviceAccount"].is_string()
-        };
+        // An explicit null clears that field.
         if live.same.as_ref().is_some_and(has_account) && !has_account(workload) {
             set(workload, &ACCOUNT, Value::Null);
         }
     }
     Ok(())
+}
+
+fn has_account(workload: &Value) -> bool {
+    let pod = &workload["spec"]["template"]["spec"];
+    pod["serviceAccountName"].is_string() || pod["serviceAccount"].is_string()
+}
+
+/// Returns the number of replicas that the manifest of a live workload had at its last deployment.
+fn last_declared_replicas(live: &Value) -> Option<u64> {
+    match annotation(live, REPLICAS) {
+        Some(number) => number.parse().ok(),
+        None => last_applied(live)?["spec"]["replicas"].as_u64(),
+    }
 }
 
 /// Whether two workloads run the same pods.
@@ -124,7 +134,7 @@ pub(super) fn is_same(one: &Value, other: &Value) -> bool {
     id(one) == id(other) && pods(one) == pods(other)
 }
 
-/// Deletes a workload. One with volumes is only named.
+/// Deletes a workload. If it has volume claim templates, it stays, and a warning names it.
 pub(super) fn remove(kubectl: &Kubectl, workload: &Value) -> Result<()> {
     if items(&workload["spec"]["volumeClaimTemplates"]).next().is_none() {
         return kubectl.run(&["delete", &id(workload), "--ignore-not-found"]);
@@ -184,10 +194,7 @@ impl Live {
     /// deployment.
     pub(super) fn keep_scale(&self, workload: &mut Value) {
         let declared = workload["spec"]["replicas"].as_u64();
-        let before = self.same.as_ref().and_then(|live| match annotation(live, REPLICAS) {
-            Some(number) => number.parse().ok(),
-            None => last_applied(live)?["spec"]["replicas"].as_u64(),
-        });
+        let before = self.same.as_ref().and_then(last_declared_replicas);
         let is_edited = self.same.is_some() && declared.is_some() && declared != before;
         let number = declared.map(|replicas| replicas.to_string()).unwrap_or_default();
         set(workload, &["metadata", "annotations", REPLICAS], number);
@@ -204,8 +211,12 @@ impl Live {
             output::line(format_args!("{} keeps its scale of {scale}", id(workload)));
             set(workload, &["spec", "replicas"], scale.clone());
         }
-        if let Some(number) = self.same.as_ref().and_then(|live| annotation(live, REPLICAS))
-            && annotation(workload, REPLICAS).is_none_or(|own| !own.is_empty())
+
+        // `keep_scale` writes an empty annotation for a manifest without a number. That one stays.
+        let declares_no_number = annotation(workload, REPLICAS) == Some("");
+        if !declares_no_number
+            && let Some(same) = &self.same
+            && let Some(number) = annotation(same, REPLICAS)
         {
             set(workload, &["metadata", "annotations", REPLICAS], number);
         }

@@ -17,16 +17,23 @@ pub(super) fn serve<B>(root: &Path, request: &Request<B>) -> Option<Response> {
         return None;
     }
     let accepted = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok());
-    let page =
-        accepted.filter(|types| types.contains("text/html")).map(|_| root.join("index.html"));
+    let wants_page = accepted.is_some_and(|types| types.contains("text/html"));
     let named = root.join(path.trim_start_matches('/'));
-    let file =
-        [named.join("index.html"), named].into_iter().chain(page).find(|file| file.is_file())?;
-    let content = fs::read(file.canonicalize().ok().filter(|file| file.starts_with(root))?).ok()?;
+    let fallback = if wants_page { Some(root.join("index.html")) } else { None };
+    let mut candidates = [named.join("index.html"), named].into_iter().chain(fallback);
+    let file = candidates.find(|file| file.is_file())?;
+
+    // A symbolic link may lead out of the folder.
+    let canonical = file.canonicalize().ok()?;
+    if !canonical.starts_with(root) {
+        return None;
+    }
+    let content = fs::read(canonical).ok()?;
     Some(response(&file.extension().unwrap_or_default().to_string_lossy(), content))
 }
 
-/// Browsers recognise other files, such as pictures and fonts, by their content.
+/// Returns a response with the media type of a file extension. Only a few are known: browsers
+/// recognise other files, such as pictures and fonts, by their content.
 pub(super) fn response(extension: &str, content: Vec<u8>) -> Response {
     let media_type = match &*extension.to_lowercase() {
         "html" => "text/html; charset=utf-8",

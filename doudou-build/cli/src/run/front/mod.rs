@@ -4,6 +4,8 @@ mod folder;
 mod proxy;
 
 use std::env::consts::{FAMILY, OS};
+use std::io;
+use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -28,8 +30,14 @@ pub(super) struct Front<'a> {
     page: Result<String, String>,
     /// `None` until the first start. Requests wait for it.
     routing: watch::Sender<Option<Arc<Routing>>>,
-    /// The proxy and its port, once a method is exposed. Dropping the runtime closes the port.
-    server: Option<(Runtime, u16)>,
+    /// The proxy, once a method is exposed.
+    server: Option<Server>,
+}
+
+struct Server {
+    /// Dropping the runtime closes the port.
+    _runtime: Runtime,
+    port: u16,
 }
 
 impl<'a> Front<'a> {
@@ -63,23 +71,23 @@ impl<'a> Front<'a> {
     }
 
     fn listen(&mut self) -> Result<()> {
-        let default = self.arguments.port.filter(|port| *port == 0).unwrap_or(gateway::PORT);
-        let listener =
-            port::listen("127.0.0.1", self.arguments.front.public_port.unwrap_or(default))
-                .map_err(|failure| {
-                    failure.help("choose another public address with --public-port")
-                })?;
-        let start = || -> std::io::Result<_> {
-            let port = listener.local_addr()?.port();
-            let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-            listener.set_nonblocking(true)?;
-            let listener =
-                runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;
-            runtime.spawn(proxy::serve(listener, self.routing.subscribe()));
-            Ok((runtime, port))
-        };
-        self.server = Some(start().context("can't open the public address")?);
+        // With `--port 0`, the public address takes a free port too.
+        let default_port = if self.arguments.port == Some(0) { 0 } else { gateway::PORT };
+        let public_port = self.arguments.front.public_port.unwrap_or(default_port);
+        let listener = port::listen("127.0.0.1", public_port)
+            .map_err(|failure| failure.help("choose another public address with --public-port"))?;
+        self.server = Some(self.start_proxy(listener).context("can't open the public address")?);
         Ok(())
+    }
+
+    /// Serves the public address on a thread of its own.
+    fn start_proxy(&self, listener: TcpListener) -> io::Result<Server> {
+        let port = listener.local_addr()?.port();
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+        listener.set_nonblocking(true)?;
+        let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;
+        runtime.spawn(proxy::serve(listener, self.routing.subscribe()));
+        Ok(Server { _runtime: runtime, port })
     }
 
     /// Reads the routes of a build, and writes the client. [`publish`](Self::publish) applies them.
@@ -103,38 +111,44 @@ impl<'a> Front<'a> {
 
     /// Returns the `cfg` options that a package is compiled with.
     fn cfg(&self, package: &Package) -> Vec<String> {
-        let own = format!("{}/", package.name);
+        // `--features` also takes `PACKAGE/FEATURE`.
+        let prefix = format!("{}/", package.name);
         let named = self.arguments.features.iter().flat_map(|list| list.split([',', ' ']));
-        let features = package.features_with(named.map(|name| name.trim_start_matches(&own)));
-        let features = features.into_iter().map(|feature| format!("feature = {feature:?}"));
-        let debug = (!self.arguments.release).then(|| "debug_assertions".to_owned());
-        gateway::target(FAMILY, OS).into_iter().chain(features).chain(debug).collect()
+        let features = package.features_with(named.map(|name| name.trim_start_matches(&prefix)));
+
+        let mut options = gateway::target(FAMILY, OS);
+        options.extend(features.into_iter().map(|feature| format!("feature = {feature:?}")));
+        if !self.arguments.release {
+            options.push("debug_assertions".to_owned());
+        }
+        options
     }
 
     /// Sends further requests to the processes that run now.
     pub(super) fn publish(&self, services: &[Service<'_>]) {
-        let Some((_, port)) = self.server else { return };
-        let targets = self.table.routes.iter().filter_map(|route| {
-            let own = services.iter().filter(|service| service.package.name == route.package);
-            Some(Target {
-                path: Regex::new(&format!("^{}$", route.path.regex(Escapes::Kept))).ok()?,
-                route: route.clone(),
-                replicas: own
-                    .filter(|service| service.is_running())
-                    .map(Service::address)
-                    .collect(),
-                turn: 0.into(),
-            })
-        });
-        let routing =
-            Routing { targets: targets.collect(), web: self.web.clone(), page: self.page.clone() };
-        if self.routing.send_replace(Some(Arc::new(routing))).is_none() {
+        let Some(Server { port, .. }) = self.server else { return };
+        let mut targets = Vec::new();
+        for route in &self.table.routes {
+            let pattern = format!("^{}$", route.path.regex(Escapes::Kept));
+            let Ok(path) = Regex::new(&pattern) else { continue };
+            let replicas = services
+                .iter()
+                .filter(|service| service.package.name == route.package && service.is_running())
+                .map(Service::address)
+                .collect();
+            targets.push(Target { route: route.clone(), path, replicas, turn: 0.into() });
+        }
+
+        let routing = Routing { targets, web: self.web.clone(), page: self.page.clone() };
+        let is_first_start = self.routing.send_replace(Some(Arc::new(routing))).is_none();
+        if is_first_start {
             output::status(format!("public address: http://localhost:{port}"));
             output::status(format!("its documentation: http://localhost:{port}{DOCUMENTATION}"));
         }
     }
 }
 
+/// Parses the value of `--web`: a folder, or a server whose port no service has.
 fn web(text: &str, services: &[Service<'_>]) -> Result<Web> {
     if let Some(folder) = PathBuf::from(text).canonicalize().ok().filter(|path| path.is_dir()) {
         return Ok(Web::Folder(folder));

@@ -55,17 +55,22 @@ struct Interpreter {
 /// and `name` that of the file in messages.
 ///
 /// # Errors
-/// The problem and its cure, if the script can't be evaluated or generates no service.
+/// The problem and a help text, if the script can't be evaluated or generates no service.
 pub fn read(text: &str, generator: &str, name: &str) -> Result<Vec<Invocation>, (String, String)> {
     let help = "build.rs is read without running it: call \
                 `doudou_build::configure()…compile(\"svc.rs\")` unconditionally, with literal values";
     let refuse = |error: syn::Error| {
         (format!("{name}:{}: {error}", error.span().start().line), help.to_owned())
     };
+
     let mut items = syn::parse_file(text).map_err(refuse)?.items;
+    // Functions come last, because they may use imports and constants that are declared after them.
     items.sort_by_key(|item| matches!(item, Item::Fn(_)));
     let mut interpreter = Interpreter { generator: generator.to_owned(), ..Interpreter::default() };
-    items.iter().try_for_each(|item| interpreter.item(item)).map_err(refuse)?;
+    for item in &items {
+        interpreter.item(item).map_err(refuse)?;
+    }
+
     if interpreter.invocations.is_empty() {
         return Err((format!("found no service in {name}"), help.to_owned()));
     }
@@ -162,32 +167,24 @@ impl Interpreter {
 
     fn evaluate_all<'a>(
         &mut self,
-        all: impl IntoIterator<Item = &'a Expr>,
+        expressions: impl IntoIterator<Item = &'a Expr>,
     ) -> syn::Result<Vec<Value>> {
-        all.into_iter().map(|expression| self.evaluate(expression)).collect()
+        expressions.into_iter().map(|expression| self.evaluate(expression)).collect()
     }
 
     fn function(&mut self, call: &syn::ExprCall) -> syn::Result<Value> {
         let arguments = self.evaluate_all(&call.args)?;
         let mut path = words(&call.func);
         let name = path.pop().unwrap_or_default();
-        let is_ours =
-            path.contains(&self.generator) || path.is_empty() && self.imported.contains(&name);
         if path.iter().any(|segment| segment == "ExternType") {
-            return Ok(Value::Type(match (&*name, &arguments[..]) {
-                ("any", []) => ExternType::any(),
-                ("string", []) => ExternType::string(),
-                ("integer", []) => ExternType::integer(),
-                ("number", []) => ExternType::number(),
-                ("boolean", []) => ExternType::boolean(),
-                ("object", []) => ExternType::object(),
-                ("schema", [Value::Text(json)]) => ExternType::schema(json),
-                _ => return Ok(Value::Unknown),
-            }));
+            return Ok(extern_type(&name, &arguments));
         }
+
+        let is_imported = path.is_empty() && self.imported.contains(&name);
+        let is_of_generator = is_imported || path.contains(&self.generator);
         match &*name {
-            "configure" if is_ours => Ok(Value::Builder(Box::default())),
-            "compile" | "try_compile" if is_ours => {
+            "configure" if is_of_generator => Ok(Value::Builder(Box::default())),
+            "compile" | "try_compile" if is_of_generator => {
                 self.option(Builder::default(), &syn::Ident::new(&name, call.span()), &arguments)
             }
             _ => Ok(Value::Unknown),
@@ -255,6 +252,21 @@ impl Interpreter {
         };
         Ok(Value::Builder(Box::new(builder)))
     }
+}
+
+/// Evaluates a call of `ExternType::constructor`.
+fn extern_type(constructor: &str, arguments: &[Value]) -> Value {
+    let ty = match (constructor, arguments) {
+        ("any", []) => ExternType::any(),
+        ("string", []) => ExternType::string(),
+        ("integer", []) => ExternType::integer(),
+        ("number", []) => ExternType::number(),
+        ("boolean", []) => ExternType::boolean(),
+        ("object", []) => ExternType::object(),
+        ("schema", [Value::Text(json)]) => ExternType::schema(json),
+        _ => return Value::Unknown,
+    };
+    Value::Type(ty)
 }
 
 /// Returns the variable that a pattern binds, or an empty name.

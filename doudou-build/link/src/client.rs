@@ -65,7 +65,8 @@ impl Client {
         scratch: &Path,
     ) -> Result<Self, String> {
         let mut client = Self::default();
-        client.read(package, purpose, scratch).map(|()| client)
+        client.read(package, purpose, scratch)?;
+        Ok(client)
     }
 
     /// Like [`generate`](Self::generate), but records the inputs after an error too.
@@ -79,6 +80,18 @@ impl Client {
         let package = &package
             .declarations()
             .map_err(|error| format!("{}\n{}", error.message, error.help))?;
+        let clients = self.compile_all(package, purpose, scratch)?;
+        self.assemble(package, purpose, clients)
+    }
+
+    /// Generates the client of each service in the package's build script, and returns those that
+    /// `purpose` asks for.
+    fn compile_all(
+        &mut self,
+        package: &OtherPackage,
+        purpose: Purpose<'_>,
+        scratch: &Path,
+    ) -> Result<Vec<Generated>, String> {
         let (script, generator) = package.script();
         self.inputs.extend(package.manifests().iter().chain([&script]).cloned());
         let name = script.display().to_string();
@@ -89,33 +102,49 @@ impl Client {
 
         // Of several services that share an error type, the generator lets one implement it.
         let is_alone = invocations.len() == 1 || matches!(purpose, Purpose::Copy(_));
-        let mut all = Vec::new();
+        let mut clients = Vec::new();
         for (builder, file) in invocations {
             let builder = tooling::only_client(package.adopt(builder)).out_dir(scratch);
             let builder = if is_alone { builder.errors(true) } else { builder };
-            all.push(self.compile(builder, &file)?);
+            clients.push(self.compile(builder, &file)?);
         }
-        all.retain(
-            |generated| !matches!(purpose, Purpose::Copy(name) if name != generated.service.name),
-        );
-        let first = all.first().ok_or_else(|| format!("{} has no such service", package.name()))?;
+
+        if let Purpose::Copy(service) = purpose {
+            clients.retain(|client| client.service.name == service);
+        }
+        Ok(clients)
+    }
+
+    /// Puts each client into a module, and adds copies of the package's items that they need.
+    fn assemble(
+        &mut self,
+        package: &OtherPackage,
+        purpose: Purpose<'_>,
+        clients: Vec<Generated>,
+    ) -> Result<(), String> {
+        let Some(first) = clients.first() else {
+            return Err(format!("{} has no such service", package.name()));
+        };
         let mut tree = self.tree_of(package, first)?;
         let shares_claims = package.has_feature("identity");
 
         let mut stand_ins = BTreeSet::new();
         let mut modules = TokenStream::new();
+        // The code that is searched for the items to copy.
         let mut needs = TokenStream::new();
-        for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
+        for (index, Generated { service, mut file, .. }) in clients.into_iter().enumerate() {
             stand_ins.extend(stand_in::declare(&mut tree, &service, &package.dependencies())?);
             if let Purpose::Link { strict_mocks } = purpose {
                 mock::add(&mut file, &service, &package.runtime(), strict_mocks);
                 let runtime = format_ident!("{}", package.runtime());
-                modules
-                    .extend(service.has_callers().then(|| quote!(::#runtime::with_identity!();)));
+                if service.has_callers() {
+                    modules.extend(quote!(::#runtime::with_identity!();));
+                }
                 if shares_claims {
                     needs.extend(claims(&mut tree, &service));
                 }
             }
+
             let number = if index == 0 { String::new() } else { format!("_{}", index + 1) };
             let module = format_ident!("generated_client{number}");
             let items = file.items;
@@ -123,6 +152,7 @@ impl Client {
             modules.extend(quote!(pub use #module::*; mod #module { #(#items)* }));
             self.services.push(service.name);
         }
+
         let (types, mut used) = extract::needed_by(&mut tree, needs, &stand_ins, shares_claims);
         used.insert(package.runtime());
         self.dependencies.extend(
@@ -142,20 +172,23 @@ impl Client {
             return Err(report(&output.diagnostics));
         }
         self.inputs.extend(output.inputs);
-        let code = output
-            .files
-            .iter()
-            .find(|file| file.0.extension().is_some_and(|extension| extension == "rs"));
-        let (service, (code, _)) =
-            output.service.zip(code).ok_or_else(|| format!("{source} declares no service"))?;
-        // If only a binary includes the code, it names the library. The copies are in `crate`.
+
+        let mut files = output.files.iter().map(|(path, _)| path);
+        let rust_file = files.find(|path| path.extension().is_some_and(|ending| ending == "rs"));
+        let (Some(service), Some(rust_file)) = (output.service, rust_file) else {
+            return Err(format!("{source} declares no service"));
+        };
+
+        // If only a binary includes the code, its paths start with the library's name. The copied
+        // items are in `crate`, so generate it again with that prefix.
         if let [library, module @ .., _] = &paths::split(&service.rust)[..]
             && library != "crate"
         {
             let module = [&["crate".to_owned()], module].concat().join("::");
             return self.compile(builder.module(module), source);
         }
-        let code = fs::read_to_string(code).map_err(|error| error.to_string())?;
+
+        let code = fs::read_to_string(rust_file).map_err(|error| error.to_string())?;
         let file = syn::parse_file(&code)
             .map_err(|error| format!("can't parse the generated client: {error}"))?;
         Ok(Generated { service, builder, file })
@@ -185,10 +218,11 @@ impl Client {
 fn claims(tree: &mut Modules, service: &Service) -> Option<TokenStream> {
     let path = service.caller()?;
     let root = tree.ids().next()?;
-    let Resolved::Item(found) = tree.resolve(root, &paths::split(path))? else { return None };
-    let syn::Item::Struct(claims) = &*tree.item(found) else { return None };
-    attributes::find(&attributes::arguments(&claims.attrs, "derive"), &["Deserialize"])?;
-    format!("{path};").parse().ok()
+    let Resolved::Item(id) = tree.resolve(root, &paths::split(path))? else { return None };
+    let syn::Item::Struct(claims) = &*tree.item(id) else { return None };
+    let derives = attributes::arguments(&claims.attrs, "derive");
+    let is_deserializable = attributes::find(&derives, &["Deserialize"]).is_some();
+    if is_deserializable { format!("{path};").parse().ok() } else { None }
 }
 
 /// Renders the errors among the diagnostics.

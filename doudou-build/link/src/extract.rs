@@ -1,9 +1,11 @@
 //! Copies the items that some code needs, directly or indirectly, from a crate.
 //!
 //! Items keep their modules and imports, so their text stays valid. The build's resolver says what
-//! each path means. Local names aren't told from others, so an item may be copied without need.
+//! each path means. A local variable counts as a mention of the item with its name, so an item may
+//! be copied without need.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::rc::Rc;
 
 use doudou_build::syntax::{ItemId, ModuleId, Modules, Resolved, Target, ident_text, segments_of};
 use proc_macro2::TokenStream;
@@ -54,12 +56,20 @@ enum Fact {
     Copied(ModuleId, String),
 }
 
+/// A type that the crate declares.
+struct CrateType {
+    item: Rc<Item>,
+    /// The fact that holds once the type is copied.
+    copied: Fact,
+}
+
 /// The items of the crate that can be copied.
 #[derive(Default)]
 struct CrateItems {
     /// The pieces of each module by name. Globs have the name `*`.
     modules: BTreeMap<ModuleId, BTreeMap<String, Vec<Piece>>>,
-    /// The imports of traits and globs of other crates, which code uses without naming them.
+    /// The imports of traits and globs of other crates, which code uses without naming them. Each
+    /// has the name of its crate.
     implicit: BTreeMap<ModuleId, Vec<(Import, String)>>,
     attachments: Vec<Attachment>,
 }
@@ -78,8 +88,9 @@ struct Search<'a> {
 
 /// Returns the items that `code` needs, in their modules, and the names of the crates they use.
 ///
-/// Without `skips_fields`, a field also brings the methods of its name, which callers may have come
-/// to use. The methods of a principal often need the server's tables, and wouldn't compile.
+/// Without `skips_fields`, a method is also copied if a field has its name, and callers may rely on
+/// that. `skips_fields` is for a principal, whose methods often need the server's tables and
+/// wouldn't compile.
 ///
 /// `stand_ins` are the items that replace the types of macros. They get no other `impl`.
 pub(crate) fn needed_by(
@@ -99,6 +110,7 @@ pub(crate) fn needed_by(
         copied: BTreeMap::new(),
         crates: BTreeSet::new(),
     };
+
     // Generated code has absolute paths.
     for path in mentions(code).filter(|path| path.len() > 1) {
         if path[0] == "crate" {
@@ -107,6 +119,8 @@ pub(crate) fn needed_by(
             search.crates.insert(path[0].clone());
         }
     }
+
+    // A copied item may make an `impl` due, and that `impl` may mention further items.
     let mut waiting: Vec<&Attachment> = source.attachments.iter().collect();
     while !search.pending.is_empty() {
         while let Some((module, path)) = search.pending.pop() {
@@ -115,9 +129,12 @@ pub(crate) fn needed_by(
         let is_due = |attachment: &mut &Attachment| {
             attachment.requires.iter().all(|fact| search.facts.contains(fact))
         };
-        for Attachment { module, code, .. } in waiting.extract_if(.., is_due).collect::<Vec<_>>() {
+        let due: Vec<_> = waiting.extract_if(.., is_due).collect();
+        for Attachment { module, code, .. } in due {
             search.copy(*module, code);
-            mentions(code.clone()).for_each(|path| search.mention(*module, path));
+            for path in mentions(code.clone()) {
+                search.mention(*module, path);
+            }
         }
     }
     (search.render(root), search.crates)
@@ -129,28 +146,46 @@ fn mentions(code: TokenStream) -> impl Iterator<Item = Path> {
 
 /// Returns the paths in the strings of a type's attributes `serde` and `serde_as`.
 fn serde_mentions(item: &Item) -> Vec<Path> {
-    let (own, fields): (&[Attribute], Vec<_>) = match item {
-        Item::Struct(item) => (&item.attrs, item.fields.iter().collect()),
-        Item::Enum(item) => {
-            (&item.attrs, item.variants.iter().flat_map(|variant| &variant.fields).collect())
+    let lists = attribute_lists(item);
+    let mut code = Vec::new();
+    for list in &lists {
+        code.extend(attributes::arguments(list, "serde").iter().filter_map(named_by_serde));
+    }
+    for attribute in lists.into_iter().flatten() {
+        code.extend(adapters_of(attribute));
+    }
+    code.into_iter().flat_map(mentions).collect()
+}
+
+/// Returns the attributes of each field of a type, of each variant, and of the type itself.
+fn attribute_lists(item: &Item) -> Vec<&[Attribute]> {
+    let mut lists = Vec::new();
+    match item {
+        Item::Struct(item) => {
+            lists.extend(item.fields.iter().map(|field| field.attrs.as_slice()));
+            lists.push(item.attrs.as_slice());
         }
-        _ => return Vec::new(),
-    };
-    let variants = match item {
-        Item::Enum(item) => item.variants.iter().map(|variant| &variant.attrs[..]).collect(),
-        _ => Vec::new(),
-    };
-    let lists = fields.iter().map(|field| &field.attrs[..]).chain(variants).chain([own]);
-    let adapters = lists.clone().flatten().flat_map(adapters_of);
-    let arguments = lists.flat_map(|list| attributes::arguments(list, "serde"));
-    let code = arguments.filter_map(|argument| {
-        let key = argument.path().get_ident()?.to_string();
-        let text = attributes::string(&argument)?;
-        let text =
-            if key == "with" { format!("{text}::serialize, {text}::deserialize") } else { text };
-        (FUNCTIONS.contains(&&*key) || CONVERSIONS.contains(&&*key)).then(|| text.parse().ok())?
-    });
-    code.chain(adapters).flat_map(mentions).collect()
+        Item::Enum(item) => {
+            let fields = item.variants.iter().flat_map(|variant| &variant.fields);
+            lists.extend(fields.map(|field| field.attrs.as_slice()));
+            lists.extend(item.variants.iter().map(|variant| variant.attrs.as_slice()));
+            lists.push(item.attrs.as_slice());
+        }
+        _ => {}
+    }
+    lists
+}
+
+/// Returns the functions or the type that one argument of `#[serde(…)]` names in its string.
+fn named_by_serde(argument: &syn::Meta) -> Option<TokenStream> {
+    let key = argument.path().get_ident()?.to_string();
+    let text = attributes::string(argument)?;
+    if key == "with" {
+        // serde calls these two functions of the module.
+        return format!("{text}::serialize, {text}::deserialize").parse().ok();
+    }
+    let names_code = FUNCTIONS.contains(&key.as_str()) || CONVERSIONS.contains(&key.as_str());
+    if names_code { text.parse().ok() } else { None }
 }
 
 /// Returns the types in the strings of `#[serde_as(…)]`, or none for another attribute. Its key `as`
@@ -171,15 +206,16 @@ impl CrateItems {
         let mut imports = Vec::new();
         for module in tree.ids() {
             for index in 0..tree.items(module).len() {
-                let item =
-                    with_original_derives(tree, module, (*tree.item((module, index))).clone());
+                let id = (module, index);
+                let original = Item::clone(&tree.item(id));
+                let item = with_original_derives(tree, module, original);
                 match strip::for_client(&item) {
                     Item::Use(item) => imports.extend(imports::split(module, &item)),
                     Item::Impl(block) => {
                         let owner = implemented_type(tree, module, &block);
-                        let is_for_original = owner.is_some_and(|id| stand_ins.contains(&id))
-                            && !stand_ins.contains(&(module, index));
-                        if !is_for_original {
+                        // A stand-in doesn't get the `impl`s of the type that it replaces.
+                        let is_for_stand_in = owner.is_some_and(|owner| stand_ins.contains(&owner));
+                        if !is_for_stand_in || stand_ins.contains(&id) {
                             source.add_impl(tree, module, &block);
                         }
                     }
@@ -190,20 +226,12 @@ impl CrateItems {
                             source.add(module, &item.ident, code, Kind::Module(*child));
                         }
                     }
-                    item => {
-                        let Some(name) = name_of(&item) else { continue };
-                        let searched = if skips_fields {
-                            without_field_names(item.clone())
-                        } else {
-                            item.clone()
-                        };
-                        let paths =
-                            mentions(quote!(#searched)).chain(serde_mentions(&item)).collect();
-                        source.add(module, name, quote!(#item), Kind::Item(paths));
-                    }
+                    item => source.add_item(module, &item, skips_fields),
                 }
             }
         }
+
+        // Variants are bound first, because that adds names that other imports may refer to.
         for import in &imports {
             for variant in import.bind_variants(tree) {
                 let kind = Kind::Import(import.path.clone());
@@ -221,13 +249,21 @@ impl CrateItems {
         names.entry(ident_text(name)).or_default().push(Piece { code, kind });
     }
 
+    /// Adds a type, a constant, a static or a synchronous function. Ignores any other item.
+    fn add_item(&mut self, module: ModuleId, item: &Item, skips_fields: bool) {
+        let Some(name) = name_of(item) else { return };
+        let searched = if skips_fields { without_field_names(item.clone()) } else { item.clone() };
+        let paths = mentions(quote!(#searched)).chain(serde_mentions(item)).collect();
+        self.add(module, name, quote!(#item), Kind::Item(paths));
+    }
+
     /// Adds an import if its target can be copied, or is in another crate.
     fn add_import(&mut self, tree: &mut Modules, import: Import) {
         let Import { module, name, path, code, .. } = &import;
         let targets = tree.targets(*module, path);
         // A name of the crate may also be that of a dependency, in another namespace.
-        let own = targets.iter().find(|target| !matches!(target, Target::Extern(_)));
-        match own.or(targets.first()) {
+        let in_crate = targets.iter().find(|target| !matches!(target, Target::Extern(_)));
+        match in_crate.or(targets.first()) {
             None => {}
             Some(Target::Item(id)) if name == "*" || name_of(&tree.item(*id)).is_none() => {}
             Some(Target::Item(_) | Target::Module(_)) => {
@@ -238,56 +274,70 @@ impl CrateItems {
                 self.add(*module, name, code.clone(), Kind::Foreign(path.clone(), origin.clone()));
                 let is_implicit =
                     ["*", "_"].contains(&&**name) || ["std", "core", "serde"].contains(&&*origin);
-                if is_implicit && !full.iter().take(2).eq(["doudou_rt", "db"]) {
+                let is_of_orm = full.iter().take(2).eq(["doudou_rt", "db"]);
+                if is_implicit && !is_of_orm {
                     self.implicit.entry(*module).or_default().push((import, origin));
                 }
             }
         }
     }
 
+    /// Adds an `impl` of one of the [`TRAITS`], a conversion that serde may need, or the members of
+    /// an inherent `impl`. Ignores any other.
     fn add_impl(&mut self, tree: &mut Modules, module: ModuleId, block: &ItemImpl) {
-        let mut own_type = |path: &Path| {
-            let Resolved::Item(found) = tree.resolve(module, path)? else { return None };
-            let item = tree.item(found);
-            Some((Fact::Copied(found.0, ident_text(name_of(&item)?)), item))
-        };
-        let mut attach = |block: &ItemImpl, requires| {
-            self.attachments.push(Attachment { module, code: quote!(#block), requires });
-        };
         let Type::Path(ty) = &*block.self_ty else { return };
-        match (&block.trait_, own_type(&segments_of(&ty.path))) {
-            (Some((name, _)), Some((copied, _))) if attributes::ends_with(name, TRAITS) => {
-                attach(block, vec![copied]);
+        let owner = crate_type(tree, module, &segments_of(&ty.path));
+        match (&block.trait_, owner) {
+            (Some((name, _)), Some(owner)) if attributes::ends_with(name, TRAITS) => {
+                self.attach(module, block, vec![owner.copied]);
             }
             (Some((name, _)), _) if attributes::ends_with(name, &["From", "TryFrom"]) => {
-                let types: Vec<_> =
-                    mentions(quote!(#name, #ty)).filter_map(|path| own_type(&path)).collect();
-                if types.iter().any(|(_, item)| is_converted_by_serde(item)) {
-                    attach(block, types.into_iter().map(|(copied, _)| copied).collect());
+                let types: Vec<_> = mentions(quote!(#name, #ty))
+                    .filter_map(|path| crate_type(tree, module, &path))
+                    .collect();
+                if types.iter().any(|ty| is_converted_by_serde(&ty.item)) {
+                    let all_copied = types.into_iter().map(|ty| ty.copied).collect();
+                    self.attach(module, block, all_copied);
                 }
             }
-            (None, Some((copied, _))) => {
-                let empty = ItemImpl { items: Vec::new(), ..block.clone() };
-                for member in &block.items {
-                    let name = match member {
-                        // serde and the copied traits never call an async function.
-                        ImplItem::Fn(function) if function.sig.asyncness.is_none() => {
-                            &function.sig.ident
-                        }
-                        ImplItem::Const(constant) => &constant.ident,
-                        _ => continue,
-                    };
-                    let single = ItemImpl { items: vec![member.clone()], ..empty.clone() };
-                    attach(&single, vec![copied.clone(), Fact::Mentioned(ident_text(name))]);
-                }
-            }
+            (None, Some(owner)) => self.attach_members(module, block, &owner),
             _ => {}
         }
+    }
+
+    /// Gives each member of an inherent `impl` a block of its own, which is copied only if copied
+    /// code mentions the member's name.
+    fn attach_members(&mut self, module: ModuleId, block: &ItemImpl, owner: &CrateType) {
+        let empty = ItemImpl { items: Vec::new(), ..block.clone() };
+        for member in &block.items {
+            let name = match member {
+                // serde and the copied traits never call an async function.
+                ImplItem::Fn(function) if function.sig.asyncness.is_none() => &function.sig.ident,
+                ImplItem::Const(constant) => &constant.ident,
+                _ => continue,
+            };
+            let single = ItemImpl { items: vec![member.clone()], ..empty.clone() };
+            let requires = vec![owner.copied.clone(), Fact::Mentioned(ident_text(name))];
+            self.attach(module, &single, requires);
+        }
+    }
+
+    fn attach(&mut self, module: ModuleId, block: &ItemImpl, requires: Vec<Fact>) {
+        self.attachments.push(Attachment { module, code: quote!(#block), requires });
     }
 
     fn pieces(&self, module: ModuleId, name: &str) -> &[Piece] {
         self.modules.get(&module).and_then(|names| names.get(name)).map_or(&[], Vec::as_slice)
     }
+}
+
+/// Returns the type of the crate that `path` means in `module`.
+fn crate_type(tree: &mut Modules, module: ModuleId, path: &[String]) -> Option<CrateType> {
+    let Resolved::Item(id) = tree.resolve(module, path)? else { return None };
+    let (declaring_module, _) = id;
+    let item = tree.item(id);
+    let copied = Fact::Copied(declaring_module, ident_text(name_of(&item)?));
+    Some(CrateType { item, copied })
 }
 
 /// Returns the type of the crate that an `impl` is for.
@@ -334,6 +384,7 @@ fn without_field_names(mut item: Item) -> Item {
     item
 }
 
+/// Returns the name of an item, if it is of a kind that can be copied.
 fn name_of(item: &Item) -> Option<&syn::Ident> {
     match item {
         Item::Struct(item) => Some(&item.ident),
@@ -356,13 +407,14 @@ fn is_converted_by_serde(item: &Item) -> bool {
 }
 
 impl Search<'_> {
+    /// Adds code to the copy of a module. The first code also adds the module's implicit imports.
     fn copy(&mut self, module: ModuleId, code: &TokenStream) {
-        let own = self.copied.entry(module).or_default();
-        let is_first = own.is_empty();
-        own.insert(code.to_string(), code.clone());
+        let copied = self.copied.entry(module).or_default();
+        let is_first = copied.is_empty();
+        copied.insert(code.to_string(), code.clone());
         if is_first {
             for (import, origin) in self.source.implicit.get(&module).into_iter().flatten() {
-                own.insert(import.code.to_string(), import.code.clone());
+                copied.insert(import.code.to_string(), import.code.clone());
                 self.crates.insert(origin.clone());
                 self.pending.push((module, import.path.clone()));
             }
@@ -400,6 +452,7 @@ impl Search<'_> {
                 }
                 _ => return,
             }
+            // The path needs this module, even if none of its items is copied.
             self.copied.entry(scope).or_default();
         }
     }
@@ -412,7 +465,9 @@ impl Search<'_> {
                 Kind::Module(_) => continue,
                 Kind::Item(paths) => {
                     if self.facts.insert(Fact::Copied(module, name.to_owned())) {
-                        paths.iter().for_each(|path| self.mention(module, path.clone()));
+                        for path in paths {
+                            self.mention(module, path.clone());
+                        }
                     }
                 }
                 Kind::Import(path) | Kind::Foreign(path, _) => {
@@ -421,11 +476,17 @@ impl Search<'_> {
             }
             self.copy(module, code);
         }
+
+        // A name that has no piece comes from a glob, unless no import binds it at all.
         let is_unbound =
             |target: &Target| matches!(target, Target::Extern(path) if path == &[name]);
-        if !pieces.is_empty() || targets.iter().all(is_unbound) {
-            return;
+        if pieces.is_empty() && !targets.iter().all(is_unbound) {
+            self.copy_globs(module, name, targets);
         }
+    }
+
+    /// Copies the globs through which a name has these targets in a module.
+    fn copy_globs(&mut self, module: ModuleId, name: &str, targets: &[Target]) {
         for Piece { code, kind } in self.source.pieces(module, "*") {
             let (Kind::Import(glob) | Kind::Foreign(glob, _)) = kind else { continue };
             let path = [&glob[..], &[name.to_owned()]].concat();
@@ -443,6 +504,7 @@ impl Search<'_> {
         }
     }
 
+    /// Returns the copied code of a module: its imports, its other items, and its child modules.
     fn render(&mut self, module: ModuleId) -> TokenStream {
         let mut children = TokenStream::new();
         let pieces = self.source.modules.get(&module).into_iter().flat_map(BTreeMap::values);
@@ -454,8 +516,16 @@ impl Search<'_> {
                 children.extend(quote!(pub mod #code { #inner }));
             }
         }
-        let mut own: Vec<_> = self.copied.remove(&module).into_iter().flatten().collect();
-        own.sort_by_key(|(text, _)| !text.starts_with("use ") && !text.starts_with("pub use "));
-        own.into_iter().map(|(_, code)| code).chain([children]).collect()
+
+        let mut imports = TokenStream::new();
+        let mut items = TokenStream::new();
+        for (text, code) in self.copied.remove(&module).unwrap_or_default() {
+            if text.starts_with("use ") || text.starts_with("pub use ") {
+                imports.extend(code);
+            } else {
+                items.extend(code);
+            }
+        }
+        quote!(#imports #items #children)
     }
 }

@@ -36,6 +36,8 @@ pub(crate) fn split(module: ModuleId, item: &ItemUse) -> Vec<Import> {
             UseTree::Rename(name) => (Some(&name.ident), Some(name.rename.to_string())),
             UseTree::Glob(_) => (None, Some("*".to_owned())),
         };
+
+        // `use a::{self}` imports `a`.
         let last = last.filter(|last| *last != "self");
         let path = paths::find(quote!(#prefix #last)).into_iter().next();
         let path = path.map(|path| path.segments).unwrap_or_default();
@@ -54,10 +56,12 @@ impl Import {
     /// of modules.
     pub(crate) fn bind_variants(&self, tree: &mut Modules) -> Vec<String> {
         let targets = tree.targets(self.module, &self.path);
-        let Some(Target::Item(id)) = targets.first().filter(|_| self.name == "*") else {
+        if self.name != "*" {
             return Vec::new();
-        };
+        }
+        let Some(Target::Item(id)) = targets.first() else { return Vec::new() };
         let Item::Enum(item) = &*tree.item(*id) else { return Vec::new() };
+
         let mut names = Vec::new();
         for syn::Variant { ident, .. } in &item.variants {
             let visibility = &self.visibility;

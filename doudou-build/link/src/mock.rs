@@ -7,7 +7,10 @@ use doudou_build::model::{Param, Place, Service};
 use doudou_build::syntax::ident_text;
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
-use syn::{FnArg, ImplItem, ImplItemFn, Item, PathArguments, ReturnType, Type, parse_quote};
+use syn::{
+    FnArg, Ident, ImplItem, ImplItemFn, Item, PatType, PathArguments, ReturnType, Stmt, Type,
+    parse_quote,
+};
 
 /// Adds the type `NameClientMock`, and makes the client's methods ask it first. `runtime` is the
 /// name of doudou-rt. A strict mock also builds the real request, to learn whether it can be stored.
@@ -15,16 +18,12 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
     let runtime = format_ident!("{runtime}");
     let client = format_ident!("{}Client", service.name);
     let mock = format_ident!("{}ClientMock", service.name);
+
     let mut fields = TokenStream::new();
     let mut setters = TokenStream::new();
     for method in methods(file, &client, service) {
         let Some([output, error]) = call_arguments(&method.sig.output) else { continue };
-        let (names, types): (Vec<_>, Vec<_>) = (method.sig.inputs.iter())
-            .filter_map(|input| match input {
-                FnArg::Typed(input) => Some((input.pat.clone(), input.ty.clone())),
-                FnArg::Receiver(_) => None,
-            })
-            .unzip();
+        let types: Vec<_> = parameters(method).map(|parameter| &parameter.ty).collect();
         let name = &method.sig.ident;
         let answer = quote! {
             ::core::ops::Fn(#(#types),*)
@@ -41,28 +40,61 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
                 self
             }
         });
-        let missing = format!(
-            "the test calls `{name}`, but its mock has no answer: add `.{name}(|…| Ok(…))` to \
-             `{mock}::new()`"
-        );
-        // No parameter has these names: they would be `__mock` and `__real` on the wire.
-        let body = &method.block;
-        let own = service.methods.iter().filter(|own| *name == own.ident);
-        let copies = own.flat_map(|own| &own.params).filter_map(copy);
-        let real = is_strict.then(|| quote!(let __real = { #(#copies)* #body };));
-        let check = is_strict.then(|| quote!(.stored_like(__real)));
-        let branch = parse_quote! {
-            if let ::core::option::Option::Some(__mock) = self.client.mock::<#mock>() {
-                let __mock = __mock.#name.clone();
-                #real
-                return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*)) #check;
-            }
-        };
+
+        let branch = mock_branch(method, service, &runtime, &mock, is_strict);
         method.block.stmts.insert(0, branch);
     }
+
+    file.items.extend(mock_items(&runtime, &client, &mock, &fields, &setters));
+}
+
+/// Returns the first statement of a client's method, which answers the call if there is a mock.
+fn mock_branch(
+    method: &ImplItemFn,
+    service: &Service,
+    runtime: &Ident,
+    mock: &Ident,
+    is_strict: bool,
+) -> Stmt {
+    let name = &method.sig.ident;
+    let names = parameters(method).map(|parameter| &parameter.pat);
+    let missing = format!(
+        "the test calls `{name}`, but its mock has no answer: add `.{name}(|…| Ok(…))` to \
+         `{mock}::new()`"
+    );
+
+    let mut real = TokenStream::new();
+    let mut check = TokenStream::new();
+    if is_strict {
+        // The real request takes copies, because the test's closure still needs the arguments.
+        let declared = service.methods.iter().filter(|declared| *name == declared.ident);
+        let copies = declared.flat_map(|declared| &declared.params).filter_map(copy);
+        let body = &method.block;
+        real = quote!(let __real = { #(#copies)* #body };);
+        check = quote!(.stored_like(__real));
+    }
+
+    // No parameter has these names: they would be `__mock` and `__real` on the wire.
+    parse_quote! {
+        if let ::core::option::Option::Some(__mock) = self.client.mock::<#mock>() {
+            let __mock = __mock.#name.clone();
+            #real
+            return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*)) #check;
+        }
+    }
+}
+
+/// Returns the mock's type and its implementations.
+fn mock_items(
+    runtime: &Ident,
+    client: &Ident,
+    mock: &Ident,
+    fields: &TokenStream,
+    setters: &TokenStream,
+) -> Vec<Item> {
     let title = format!(" Replaces the service behind [`{client}`] in tests.");
     let name = mock.to_string();
-    let added: syn::File = parse_quote! {
+    let file: syn::File = parse_quote! {
         #[doc = #title]
         ///
         /// Give a closure for each method that the test calls, and convert the mock with `.into()`.
@@ -91,7 +123,15 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
             }
         }
     };
-    file.items.extend(added.items);
+    file.items
+}
+
+/// Lists the parameters of a method, without `self`.
+fn parameters(method: &ImplItemFn) -> impl Iterator<Item = &PatType> {
+    method.sig.inputs.iter().filter_map(|input| match input {
+        FnArg::Typed(parameter) => Some(parameter),
+        FnArg::Receiver(_) => None,
+    })
 }
 
 /// Returns the statement that copies a parameter, if a request takes it by value.
@@ -103,14 +143,14 @@ fn copy(param: &Param) -> Option<TokenStream> {
         (_, Option(item) | List(item, _)) if **item == Upload => quote!(clone),
         _ => return None,
     };
-    let name: syn::Ident = syn::parse_str(&param.ident).ok()?;
+    let name: Ident = syn::parse_str(&param.ident).ok()?;
     Some(quote!(let #name = #name.#method();))
 }
 
 /// Returns the client's functions that call the service.
 fn methods<'a>(
     file: &'a mut syn::File,
-    client: &'a syn::Ident,
+    client: &'a Ident,
     service: &'a Service,
 ) -> impl Iterator<Item = &'a mut ImplItemFn> {
     let is_client = move |ty: &Type| matches!(ty, Type::Path(ty) if ty.path.is_ident(client));
@@ -120,7 +160,7 @@ fn methods<'a>(
     });
     blocks.flat_map(|block| &mut block.items).filter_map(|item| match item {
         ImplItem::Fn(function)
-            if service.methods.iter().any(|own| function.sig.ident == own.ident) =>
+            if service.methods.iter().any(|declared| function.sig.ident == declared.ident) =>
         {
             Some(function)
         }

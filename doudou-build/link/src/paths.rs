@@ -20,22 +20,23 @@ pub fn find(tokens: TokenStream) -> Vec<WrittenPath> {
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     let mut paths: Vec<WrittenPath> = Vec::new();
     for (index, token) in tokens.iter().enumerate() {
-        let mut range = token.span().byte_range();
         match (&tokens[..index], token) {
             (_, Group(group)) => paths.extend(find(group.stream())),
             ([.., Punct(quote)], _) if quote.as_char() == '\'' => {}
             (before, Ident(ident)) => {
                 let mut segments = Vec::new();
+                let mut range = token.span().byte_range();
                 if let [rest @ .., Punct(first), Punct(second)] = before
-                    && (first.as_char(), first.spacing(), second.as_char())
-                        == (':', Spacing::Joint, ':')
+                    && is_path_separator(first, second)
                 {
-                    range.start = first.span().byte_range().start;
-                    let continues =
+                    // In `impl ::a::B for ::c::D`, the `::` after each keyword starts a new path.
+                    let continues_path =
                         matches!(rest.last(), Some(Ident(word)) if word != "impl" && word != "for");
-                    if let Some(head) = paths.pop_if(|_| continues) {
+                    if continues_path && let Some(head) = paths.pop() {
                         segments = head.segments;
                         range.start = head.range.start;
+                    } else {
+                        range.start = first.span().byte_range().start;
                     }
                 }
                 segments.push(ident_text(ident));
@@ -45,6 +46,11 @@ pub fn find(tokens: TokenStream) -> Vec<WrittenPath> {
         }
     }
     paths
+}
+
+/// Whether two adjacent tokens form `::`.
+fn is_path_separator(first: &proc_macro2::Punct, second: &proc_macro2::Punct) -> bool {
+    first.as_char() == ':' && first.spacing() == Spacing::Joint && second.as_char() == ':'
 }
 
 /// Splits `a::r#b` into `a` and `b`.

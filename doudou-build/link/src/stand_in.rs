@@ -24,12 +24,12 @@ pub(crate) fn declare(
     let Some(root) = tree.ids().next() else { return Ok(items) };
     for ty in tooling::generated_types(service) {
         let path = paths::split(ty.path);
-        let Some((name, home)) = path.split_last() else { continue };
+        let Some((name, parent)) = path.split_last() else { continue };
         // The client takes a dependency's type from that dependency.
-        let Some(Target::Module(module)) = tree.targets(root, home).first().cloned() else {
+        let Some(Target::Module(module)) = tree.targets(root, parent).first().cloned() else {
             continue;
         };
-        // Another service of the package may use it too.
+        // The newtype may already be declared, for another service of the package.
         if !tree.targets(root, &path).is_empty() {
             continue;
         }
@@ -66,7 +66,7 @@ fn representation(
     ty: &GeneratedType<'_>,
     dependencies: &[String],
 ) -> Result<(TokenStream, TokenStream), String> {
-    let has = |name| dependencies.iter().any(|own| own == name);
+    let has = |name| dependencies.iter().any(|dependency| dependency == name);
     let ordered = quote!(Eq, Hash, PartialOrd, Ord,);
     let copied = quote!(Copy, #ordered);
     Ok(match (ty.kind, ty.format) {

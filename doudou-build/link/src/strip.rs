@@ -12,6 +12,7 @@ pub(crate) const TRAITS: &[&str] = &[
     "Ord", "PartialEq", "PartialOrd", "Serialize", "Visitor", "Serialize_repr", "Deserialize_repr",
 ];
 
+/// The attributes that are copied, apart from `derive`.
 #[rustfmt::skip]
 const ATTRIBUTES: &[&str] = &[
     "allow", "default", "deprecated", "display", "doc", "error", "from", "non_exhaustive", "repr",
@@ -39,7 +40,8 @@ pub fn for_client(item: &Item) -> Item {
 fn strip_enum(item: &mut ItemEnum) {
     let derives = attributes::arguments(&item.attrs, "derive");
     let derives_trait = |name: &str| attributes::find(&derives, &[name]).is_some();
-    // A hand-written `Display` needs all variants.
+    // A variant without `#[status]` is an internal error. It is dropped only if `Error` is derived,
+    // because a hand-written `Display` needs all variants.
     let drops_internal = derives_trait("Problem") && derives_trait("Error");
     item.vis = parse_quote!(pub);
     strip_attributes(&mut item.attrs);
@@ -63,8 +65,8 @@ fn strip_enum(item: &mut ItemEnum) {
     }
 }
 
-fn remove_serde(all: &mut Vec<Attribute>) {
-    all.retain(|attribute| !attribute.path().is_ident("serde"));
+fn remove_serde(attrs: &mut Vec<Attribute>) {
+    attrs.retain(|attribute| !attribute.path().is_ident("serde"));
 }
 
 fn strip_fields(fields: &mut Fields) {
@@ -74,8 +76,9 @@ fn strip_fields(fields: &mut Fields) {
     fields.iter_mut().for_each(|field| strip_attributes(&mut field.attrs));
 }
 
-fn strip_attributes(all: &mut Vec<Attribute>) {
-    all.retain_mut(|attribute| {
+/// Keeps only the [`ATTRIBUTES`], and the derives of [`TRAITS`].
+fn strip_attributes(attrs: &mut Vec<Attribute>) {
+    attrs.retain_mut(|attribute| {
         let mut derives = attributes::arguments(std::slice::from_ref(attribute), "derive");
         derives.retain(|derive| ends_with(derive.path(), TRAITS));
         if derives.is_empty() {

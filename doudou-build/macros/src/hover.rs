@@ -65,7 +65,7 @@ fn raw(name: &str, span: Span) -> Ident {
 
 fn names_in_trait(item: TokenStream) -> Vec<Ident> {
     let names = attributes(item).into_iter().map(|(name, _)| name);
-    names.filter(|name| !BUILT_IN.iter().any(|own| name == own)).collect()
+    names.filter(|name| !BUILT_IN.iter().any(|built_in| name == built_in)).collect()
 }
 
 /// Lists the attributes at any depth of an item, each as its name and the tokens in its parentheses.

@@ -14,30 +14,34 @@ const LINTS: &str = "forbidden_lint_groups, dead_code, deprecated, unused_variab
 /// Returns the items that follow the trait, and the errors in it.
 pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream {
     let (jobs, mut errors) = read_jobs(item);
-    let package = match jobs_name(arguments).map_err(|error| errors.push(error)) {
-        Ok(Some(name)) => quote!(#name),
-        _ => quote!(::core::env!("CARGO_PKG_NAME")),
-    };
+    let mut package = quote!(::core::env!("CARGO_PKG_NAME"));
+    match jobs_name(arguments) {
+        Ok(Some(name)) => package = quote!(#name),
+        Ok(None) => {}
+        Err(error) => errors.push(error),
+    }
     let errors = errors.iter().map(Error::to_compile_error);
+
     let ItemTrait { vis, ident, .. } = item;
     let store = format_ident!("{ident}Jobs");
     let worker = format_ident!("{ident}Worker");
     let store_doc =
         format!("The jobs of [`{ident}`]. `.later(&db)` stores the result of a function.");
     let worker_doc = format!("Runs the jobs of [`{ident}`]. Pass it to `Server::jobs`.");
-    let name =
-        |JobSyntax { name, .. }: &JobSyntax<'_>| quote!(::core::concat!(#package, ".", #name));
     let runtime = crate::package::runtime();
     let allow = crate::package::allow(LINTS, ident.span(), &[]);
-    let functions = jobs.iter().map(|job| function(job, &name(job), &runtime));
-    let kinds =
-        jobs.iter().map(|job| kind(job, &name(job), job.hook(&jobs).map(name), ident, &runtime));
-    let bound = item
-        .generics
-        .params
-        .is_empty()
-        .then_some(ident)
-        .map_or(quote!(Sized), |ident| quote!(#ident));
+
+    let mut functions = Vec::new();
+    let mut kinds = Vec::new();
+    for job in &jobs {
+        let name = stored_name(job, &package);
+        let hook = job.hook(&jobs).map(|hook| stored_name(hook, &package));
+        functions.push(function(job, &name, &runtime));
+        kinds.push(kind(job, &name, hook, ident, &runtime));
+    }
+
+    // A generic trait already has an error, and can't be a bound without its arguments.
+    let bound = if item.generics.params.is_empty() { quote!(#ident) } else { quote!(Sized) };
     quote! {
         #(#errors)*
 
@@ -76,6 +80,13 @@ pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream 
     }
 }
 
+/// Returns the expression for the name under which a job is stored: `PACKAGE.JOB`.
+fn stored_name(job: &JobSyntax<'_>, package: &TokenStream) -> TokenStream {
+    let name = &job.name;
+    quote!(::core::concat!(#package, ".", #name))
+}
+
+/// Returns the attributes of a job's method that have one of the `names`.
 fn attributes<'a>(job: &JobSyntax<'a>, names: &[&str]) -> Vec<&'a Attribute> {
     let all = job.function.0.attrs.iter();
     all.filter(|attribute| names.iter().any(|name| attribute.path().is_ident(name))).collect()
@@ -94,8 +105,8 @@ fn function(job: &JobSyntax<'_>, name: &TokenStream, runtime: &Ident) -> TokenSt
             calls.push(quote_spanned!(ty.span()=> .with::<#ty>(#key, &#ident)));
         }
     }
-    let doc =
-        attributes(job, &["doc"]).is_empty().then(|| quote!(#[doc = "Makes a job to store."]));
+    let has_doc = !attributes(job, &["doc"]).is_empty();
+    let doc = if has_doc { quote!() } else { quote!(#[doc = "Makes a job to store."]) };
     quote! {
         #(#kept)* #doc
         pub fn #ident(#(#params),*) -> ::#runtime::jobs::Job {
@@ -104,7 +115,8 @@ fn function(job: &JobSyntax<'_>, name: &TokenStream, runtime: &Ident) -> TokenSt
     }
 }
 
-/// Returns the statement that adds a job's handler to `worker`.
+/// Returns the statement that adds a job's handler to `worker`. `hook` is the stored name of the
+/// job that runs after its last failure, and `owner` is the trait.
 fn kind(
     job: &JobSyntax<'_>,
     name: &TokenStream,
@@ -122,18 +134,7 @@ fn kind(
         JobParam::Db => quote!(attempt.db()),
         JobParam::Attempt => quote!(::core::clone::Clone::clone(&attempt)),
     });
-    let counts = job.counts.iter().map(|(key, count)| (format_ident!("{key}"), quote!(#count)));
-    let durations = job.durations.iter().map(|(key, time)| {
-        let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        (format_ident!("{key}"), quote!(::core::time::Duration::from_millis(#millis)))
-    });
-    let options = counts.chain(durations).map(|(method, value)| quote!(.#method(#value)));
-    let has_db = job.params.iter().any(|param| matches!(param, JobParam::Db));
-    let transaction = has_db.then(|| quote!(.in_transaction()));
-    let schedule = job.schedule.as_ref().map(|Schedule { cron, zone, skips_missed }| {
-        let missed = if *skips_missed { quote!(Last) } else { quote!(All) };
-        quote!(.schedule(#cron, #zone, ::#runtime::jobs::Missed::#missed))
-    });
+    let options = options(job, runtime);
     let hook = hook.map(|name| quote!(.on_failure(#name)));
     let method = &sig.ident;
     let call = quote!(#owner::#method(&*jobs, #(#values),*).await);
@@ -149,7 +150,29 @@ fn kind(
                     #outcome
                 }
             };
-            worker.with(::#runtime::jobs::Kind::new(#name, handler) #(#options)* #transaction #schedule #hook)
+            worker.with(::#runtime::jobs::Kind::new(#name, handler) #options #hook)
         };
     }
+}
+
+/// Returns the method calls that set a job's options and schedule on its `Kind`.
+fn options(job: &JobSyntax<'_>, runtime: &Ident) -> TokenStream {
+    let mut calls = TokenStream::new();
+    for (option, count) in &job.counts {
+        let method = format_ident!("{option}");
+        calls.extend(quote!(.#method(#count)));
+    }
+    for (option, duration) in &job.durations {
+        let method = format_ident!("{option}");
+        let millis = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+        calls.extend(quote!(.#method(::core::time::Duration::from_millis(#millis))));
+    }
+    if job.params.iter().any(|param| matches!(param, JobParam::Db)) {
+        calls.extend(quote!(.in_transaction()));
+    }
+    if let Some(Schedule { cron, zone, skips_missed }) = &job.schedule {
+        let missed = if *skips_missed { quote!(Last) } else { quote!(All) };
+        calls.extend(quote!(.schedule(#cron, #zone, ::#runtime::jobs::Missed::#missed)));
+    }
+    calls
 }

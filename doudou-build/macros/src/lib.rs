@@ -63,16 +63,16 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
         // trait causes follow-up errors.
         Err(error) => return error.to_compile_error().into(),
     };
-    let mut errors: Vec<_> = check(&item).into_iter().map(error).collect();
+
+    let mut errors: Vec<_> = check(&item).into_iter().map(compile_error).collect();
     // An editor would keep this expansion, and with it the errors of an earlier build. It gets the
     // current ones from its `cargo check`.
-    if let Some(out_dir) = std::env::var_os("OUT_DIR").filter(|_| !host::is_editor()) {
-        let found = take(Path::new(&out_dir), &item);
-        errors.extend(
-            found
-                .iter()
-                .map(|(tokens, text)| syn::Error::new_spanned(tokens, text).to_compile_error()),
-        );
+    if let Some(out_dir) = std::env::var_os("OUT_DIR")
+        && !host::is_editor()
+    {
+        for (tokens, message) in take(Path::new(&out_dir), &item) {
+            errors.push(syn::Error::new_spanned(tokens, message).to_compile_error());
+        }
     }
     if !arguments.is_empty() {
         let arguments = proc_macro2::TokenStream::from(arguments);
@@ -80,6 +80,7 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
                        help: write a prefix in each route, or set `GDD_ROUTE_ROOT_PATH`; other options are in build.rs";
         errors.push(syn::Error::new_spanned(arguments, message).to_compile_error());
     }
+
     let mentions = [mentions::error_format(&item), mentions::constants(&item)];
     strip_attributes(&mut item);
     explain_missing_impl(&mut item);
@@ -89,9 +90,9 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
 
 /// Adds advice to rustc's error for a type that lacks the trait, unless the trait has its own.
 fn explain_missing_impl(item: &mut syn::ItemTrait) {
-    let is_own =
+    let is_diagnostic =
         |path: &syn::Path| path.segments.first().is_some_and(|first| first.ident == "diagnostic");
-    if !item.attrs.iter().any(|attribute| is_own(attribute.path())) {
+    if !item.attrs.iter().any(|attribute| is_diagnostic(attribute.path())) {
         let server = format!("{}Server", syn::ext::IdentExt::unraw(&item.ident));
         let note = format!(
             "if the implementation is in an `Arc`, call `{server}::from` instead of `{server}::new`"
@@ -159,7 +160,7 @@ pub fn include_generated(input: TokenStream) -> TokenStream {
             }
         };
     let allow = package::allow(Lints::GENERATED, name.span(), &lints);
-    let base = file.is_relative().then(|| quote!(::core::env!("OUT_DIR"), "/",));
+    let base = if file.is_relative() { quote!(::core::env!("OUT_DIR"), "/",) } else { quote!() };
     let file = file.to_string_lossy();
     quote! {
         #allow #header {
@@ -174,6 +175,7 @@ pub fn include_generated(input: TokenStream) -> TokenStream {
 #[proc_macro]
 pub fn allow_generated(module: TokenStream) -> TokenStream {
     let module: Vec<_> = proc_macro2::TokenStream::from(module).into_iter().collect();
+    // The module ends with its name and its body.
     let name = module.iter().nth_back(1);
     let allow = name.map(|name| package::allow(Lints::GENERATED, name.span(), &[]));
     quote!(#allow #(#module)*).into()
@@ -230,7 +232,7 @@ fn make_send(function: &mut TraitItemFn) {
     }
 }
 
-fn error(finding: Finding) -> proc_macro2::TokenStream {
+fn compile_error(finding: Finding) -> proc_macro2::TokenStream {
     let Finding { tokens, mut message, label, help, .. } = finding;
     if !label.is_empty() {
         message.push_str(&format!(": {label}"));

@@ -21,20 +21,9 @@ pub(crate) fn constants(item: &ItemTrait) -> TokenStream {
         let TraitItem::Fn(method) = item else { continue };
         for input in &method.sig.inputs {
             let FnArg::Typed(param) = input else { continue };
-            let rules =
-                param.attrs.iter().filter(|attribute| attribute.path().is_ident("garde")).flat_map(
-                    |attribute| {
-                        attribute
-                            .parse_args_with(Punctuated::<Expr, Token![,]>::parse_terminated)
-                            .unwrap_or_default()
-                    },
-                );
-            for name in rules.flat_map(constant_names) {
-                let cfgs = method
-                    .attrs
-                    .iter()
-                    .chain(&param.attrs)
-                    .filter(|attribute| attribute.path().is_ident("cfg"));
+            for name in garde_rules(&param.attrs).into_iter().flat_map(constant_names) {
+                let attributes = method.attrs.iter().chain(&param.attrs);
+                let cfgs = attributes.filter(|attribute| attribute.path().is_ident("cfg"));
                 items.extend(quote!(#(#cfgs)* const _: () = { let _ = &#name; };));
             }
         }
@@ -42,16 +31,27 @@ pub(crate) fn constants(item: &ItemTrait) -> TokenStream {
     items
 }
 
+/// Returns the rules of each `#[garde(…)]` that can be parsed.
+fn garde_rules(attributes: &[Attribute]) -> Vec<Expr> {
+    let parser = Punctuated::<Expr, Token![,]>::parse_terminated;
+    let mut rules = Vec::new();
+    for attribute in attributes {
+        if attribute.path().is_ident("garde") {
+            rules.extend(attribute.parse_args_with(parser).unwrap_or_default());
+        }
+    }
+    rules
+}
+
+/// Returns the capitalised names in a rule, such as `LIMIT` in `length(max = LIMIT)`.
 fn constant_names(rule: Expr) -> Vec<Ident> {
     match rule {
         Expr::Call(call) => call.args.into_iter().flat_map(constant_names).collect(),
         Expr::Assign(pair) => constant_names(*pair.right),
-        Expr::Path(value) => {
-            let name = value.path.get_ident().cloned();
-            name.into_iter()
-                .filter(|name| name.to_string().starts_with(char::is_uppercase))
-                .collect()
-        }
+        Expr::Path(value) => match value.path.get_ident() {
+            Some(name) if name.to_string().starts_with(char::is_uppercase) => vec![name.clone()],
+            _ => Vec::new(),
+        },
         _ => Vec::new(),
     }
 }
@@ -79,10 +79,16 @@ pub(crate) fn wire_types(item: &Item) -> TokenStream {
     quote!(#(const _: () = { use #names as _; };)*)
 }
 
+/// Returns the type in `#[schema(as = "…")]`, or `None` for any other attribute.
 fn wire_type(attribute: &Attribute) -> Option<TokenStream> {
-    let list = attribute.meta.require_list().ok().filter(|list| list.path.is_ident("schema"))?;
-    let value =
-        list.tokens.clone().into_iter().skip_while(|token| token.to_string() != "as").nth(2)?;
+    let list = attribute.meta.require_list().ok()?;
+    if !list.path.is_ident("schema") {
+        return None;
+    }
+
+    // The value follows the two tokens `as` and `=`.
+    let tokens = list.tokens.clone().into_iter();
+    let value = tokens.skip_while(|token| token.to_string() != "as").nth(2)?;
     let Ok(Lit::Str(text)) = syn::parse2(value.into()) else { return None };
     text.parse().ok()
 }

@@ -39,12 +39,15 @@ pub(crate) fn derive(item: &Item) -> syn::Result<TokenStream> {
 /// Returns the call of the reader's method for a field.
 fn read(field: &Field, runtime: &Ident) -> syn::Result<TokenStream> {
     let name = field.ident.iter().map(|ident| ident.unraw().to_string().to_uppercase());
-    let (method, ty) = match (argument(&field.ty, "Option"), argument(&field.ty, "Vec")) {
-        (Some(ty), _) => (quote!(optional), ty),
-        (_, Some(ty)) => (quote!(list), ty),
-        _ => (quote!(required), &field.ty),
+    let (method, ty) = if let Some(inner) = argument(&field.ty, "Option") {
+        (quote!(optional), inner)
+    } else if let Some(inner) = argument(&field.ty, "Vec") {
+        (quote!(list), inner)
+    } else {
+        (quote!(required), &field.ty)
     };
-    if argument(ty, "Option").or(argument(ty, "Vec")).is_some() {
+    let is_nested = argument(ty, "Option").is_some() || argument(ty, "Vec").is_some();
+    if is_nested {
         let message = "this type can't be a setting\nhelp: write `Vec<T>`, which is empty without a \
                        value, or `Option<T>`";
         return Err(Error::new_spanned(&field.ty, message));
@@ -96,11 +99,14 @@ fn default(field: &Field) -> syn::Result<Option<String>> {
 
 /// Returns the doc comment on one line.
 fn doc(field: &Field) -> String {
-    let lines = field.attrs.iter().filter(|attribute| attribute.path().is_ident("doc")).filter_map(
-        |attribute| match &attribute.meta.require_name_value().ok()?.value {
-            Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => Some(text.value()),
-            _ => None,
-        },
-    );
-    lines.collect::<Vec<_>>().join(" ").split_whitespace().collect::<Vec<_>>().join(" ")
+    let mut words = Vec::new();
+    for attribute in &field.attrs {
+        if attribute.path().is_ident("doc")
+            && let Ok(pair) = attribute.meta.require_name_value()
+            && let Expr::Lit(ExprLit { lit: Lit::Str(line), .. }) = &pair.value
+        {
+            words.extend(line.value().split_whitespace().map(str::to_owned));
+        }
+    }
+    words.join(" ")
 }

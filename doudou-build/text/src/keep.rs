@@ -8,15 +8,17 @@ pub const KEEP: &str = "// doudou: keep";
 pub struct Comment<'t> {
     /// The offset of its line in the text, in bytes.
     pub line: usize,
+    /// The text after [`KEEP`].
     rest: &'t str,
 }
 
 impl<'t> Comment<'t> {
     /// Lists the names after `keep`. A reason may follow them after `: `, `- ` or `(`.
     pub fn names(self) -> impl Iterator<Item = &'t str> {
-        let ends = [": ", "- ", "("].into_iter().filter_map(|mark| self.rest.find(mark));
-        let names = self.rest[..ends.min().unwrap_or(self.rest.len())].split([' ', ',']);
-        names
+        let marks = [": ", "- ", "("].into_iter().filter_map(|mark| self.rest.find(mark));
+        let reason_start = marks.min().unwrap_or(self.rest.len());
+        self.rest[..reason_start]
+            .split([' ', ','])
             .map(|name| name.trim_matches(['`', '"', '.', ':', '\r']))
             .filter(|name| !name.is_empty())
     }
@@ -28,36 +30,59 @@ impl<'t> Comment<'t> {
 
     /// Whether it has this name.
     pub fn has(self, name: &str) -> bool {
-        self.names().any(|own| own == name)
+        self.names().any(|listed| listed == name)
     }
 }
 
 /// Lists the comments for the line at a byte offset, the nearest first: one at its end, and those
 /// among the attributes and comments above it.
 pub fn comments(text: &str, offset: usize) -> Vec<Comment<'_>> {
-    let start_of = |at: usize| Some(text.get(..at)?.rfind('\n').map_or(0, |end| end + 1));
-    let Some(mut line) = start_of(offset) else { return Vec::new() };
-    let content = |start: usize| text[start..].lines().next().unwrap_or_default().trim();
-    let mut found: Vec<_> = content(line)
-        .split_once(KEEP)
-        .map(|(_, rest)| Comment { line, rest })
-        .into_iter()
-        .collect();
+    let mut comments = Vec::new();
+    let Some(mut line) = line_start(text, offset) else { return comments };
+    if let Some((_, rest)) = trimmed_line(text, line).split_once(KEEP) {
+        comments.push(Comment { line, rest });
+    }
+
+    // The lines are read upwards, so an attribute of several lines is entered at its `]`.
     let mut in_attribute = false;
-    while let Some(previous) = line.checked_sub(1).and_then(start_of) {
+    while line > 0
+        && let Some(previous) = line_start(text, line - 1)
+    {
         line = previous;
-        let whole = content(line);
-        if whole.starts_with("//") {
-            found.extend(whole.strip_prefix(KEEP).map(|rest| Comment { line, rest }));
+        let content = trimmed_line(text, line);
+        if content.starts_with("//") {
+            if let Some(rest) = content.strip_prefix(KEEP) {
+                comments.push(Comment { line, rest });
+            }
             continue;
         }
-        let code = whole.rsplit_once("] //").map_or(whole, |(code, _)| &whole[..=code.len()]);
-        if !in_attribute && !code.ends_with(']') || code.ends_with(';') {
+
+        let code = without_comment_after_attribute(content);
+        let belongs_to_attribute = (in_attribute || code.ends_with(']')) && !code.ends_with(';');
+        if !belongs_to_attribute {
             break;
         }
         in_attribute = !code.starts_with("#[");
     }
-    found
+    comments
+}
+
+/// Returns the start of the line that contains `offset`, or `None` if the offset is invalid.
+fn line_start(text: &str, offset: usize) -> Option<usize> {
+    let before = text.get(..offset)?;
+    Some(before.rfind('\n').map_or(0, |line_break| line_break + 1))
+}
+
+fn trimmed_line(text: &str, start: usize) -> &str {
+    text[start..].lines().next().unwrap_or_default().trim()
+}
+
+/// Shortens `#[a] // b` to `#[a]`.
+fn without_comment_after_attribute(line: &str) -> &str {
+    match line.rfind("] //") {
+        Some(bracket) => &line[..=bracket],
+        None => line,
+    }
 }
 
 #[cfg(test)]

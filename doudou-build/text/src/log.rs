@@ -132,8 +132,7 @@ struct Settings {
     is_json: bool,
     /// `GDD_LOG_PATH`.
     folder: String,
-    /// Target prefixes with their most verbose level, as an index in [`LEVELS`].
-    directives: Vec<(String, usize)>,
+    directives: Vec<Directive>,
 }
 
 impl Settings {
@@ -147,29 +146,50 @@ impl Settings {
 
     fn new(variables: Environment<'_>, environment: Environment<'_>) -> Self {
         let get = |name| variables(name).unwrap_or_default().trim().to_owned();
-        let directive = |text: &str| match text.split_once('=') {
-            Some((target, level)) => Some((target.to_owned(), rank(level)?)),
-            None => {
-                Some(rank(text).map_or((text.into(), LEVELS.len()), |level| (String::new(), level)))
-            }
-        };
         let rust_log =
             if overrides_rust_log(environment) { String::new() } else { get("RUST_LOG") };
         let items = rust_log.split(',').map(str::trim).filter(|item| !item.is_empty());
-        let mut directives: Vec<_> = items.filter_map(directive).collect();
+        let mut directives: Vec<_> = items.filter_map(Directive::parse).collect();
         if directives.is_empty() {
-            directives.extend(directive(level(&get("GDD_LOG_LEVEL")).unwrap_or("info")));
+            let default_level = level(&get("GDD_LOG_LEVEL")).unwrap_or("info");
+            directives.extend(Directive::parse(default_level));
         }
+
         let is_json = get("GDD_LOG_FORMAT").eq_ignore_ascii_case("json");
         Self { is_json, folder: get("GDD_LOG_PATH"), directives }
     }
 
     fn enables(&self, level: &str, target: &str) -> bool {
-        let matching = self.directives.iter().filter(|(prefix, _)| target.starts_with(prefix));
-        matching.max_by_key(|(prefix, _)| prefix.len()).map(|(_, most)| *most) >= rank(level)
+        let Some(rank) = rank(level) else { return true };
+        let matching =
+            self.directives.iter().filter(|directive| target.starts_with(&directive.prefix));
+        let most_specific = matching.max_by_key(|directive| directive.prefix.len());
+        most_specific.is_some_and(|directive| rank <= directive.max_rank)
     }
 }
 
+/// One item of `RUST_LOG`.
+struct Directive {
+    /// The start of the targets that it applies to. It is empty for all targets.
+    prefix: String,
+    /// The [`rank`] of the most verbose level that is written.
+    max_rank: usize,
+}
+
+impl Directive {
+    /// Parses `target=level`, `level`, or `target`, which enables all levels.
+    fn parse(text: &str) -> Option<Self> {
+        if let Some((target, level)) = text.split_once('=') {
+            return Some(Self { prefix: target.to_owned(), max_rank: rank(level)? });
+        }
+        match rank(text) {
+            Some(max_rank) => Some(Self { prefix: String::new(), max_rank }),
+            None => Some(Self { prefix: text.to_owned(), max_rank: LEVELS.len() }),
+        }
+    }
+}
+
+/// Returns the index of a level in [`LEVELS`].
 fn rank(level: &str) -> Option<usize> {
     LEVELS.iter().position(|name| name.eq_ignore_ascii_case(level))
 }

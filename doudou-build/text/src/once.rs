@@ -10,10 +10,13 @@ use std::sync::{Mutex, PoisonError};
 pub fn is_first(topic: &str, subject: &str, most: usize) -> bool {
     static SEEN: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
     let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
-    // A repetition allocates nothing.
-    let is_due = |subjects: &BTreeSet<_>| subjects.len() < most && !subjects.contains(subject);
-    seen.get(topic).is_none_or(is_due)
-        && seen.entry(topic.into()).or_default().insert(subject.into())
+    // Look up before inserting, so that a repetition allocates nothing.
+    if let Some(subjects) = seen.get(topic)
+        && (subjects.len() >= most || subjects.contains(subject))
+    {
+        return false;
+    }
+    seen.entry(topic.into()).or_default().insert(subject.into())
 }
 
 #[cfg(test)]

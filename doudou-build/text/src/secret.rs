@@ -38,11 +38,12 @@ pub const TOKEN_START: &str = "eyJ";
 
 /// Removes an ending from a name, ignoring ASCII case, `-` and `_`.
 fn strip_ending<'a>(name: &'a str, ending: &str) -> Option<&'a str> {
-    let mut letters = ending.chars().filter(|letter| !WORD_SEPARATORS.contains(letter));
-    letters.try_rfold(name, |rest, letter| {
-        rest.trim_end_matches(WORD_SEPARATORS)
-            .strip_suffix(|own: char| own.eq_ignore_ascii_case(&letter))
-    })
+    let mut rest = name;
+    for letter in ending.chars().rev().filter(|letter| !WORD_SEPARATORS.contains(letter)) {
+        rest = rest.trim_end_matches(WORD_SEPARATORS);
+        rest = rest.strip_suffix(|last: char| last.eq_ignore_ascii_case(&letter))?;
+    }
+    Some(rest)
 }
 
 /// Returns a name, and the same without a final number and qualifier.
@@ -56,14 +57,19 @@ fn stems(name: &str) -> [&str; 2] {
 /// A number or a word such as `confirmation` may follow. A listed name of up to four bytes must
 /// begin a word, so that `pin` matches `newPin`, but not `spin`.
 pub fn is_among(name: &str, listed: &[impl AsRef<str>]) -> bool {
-    let matches = |stem: &str, ending: &str| {
-        strip_ending(stem, ending).is_some_and(|before| {
-            ending.len() > 4
-                || !before.ends_with(char::is_alphanumeric)
-                || stem[before.len()..].starts_with(char::is_uppercase)
-        })
-    };
-    stems(name).iter().any(|stem| listed.iter().any(|ending| matches(stem, ending.as_ref())))
+    stems(name).iter().any(|stem| listed.iter().any(|ending| has_ending(stem, ending.as_ref())))
+}
+
+/// Returns whether a stem ends with one listed name, by the rules of [`is_among`].
+fn has_ending(stem: &str, ending: &str) -> bool {
+    let Some(before) = strip_ending(stem, ending) else { return false };
+    if ending.len() > 4 {
+        return true;
+    }
+
+    // A short ending must begin a word, as in `old_pin` or `newPin`.
+    let matched = &stem[before.len()..];
+    !before.ends_with(char::is_alphanumeric) || matched.starts_with(char::is_uppercase)
 }
 
 /// Returns whether a header, parameter or field is secret by default.
@@ -92,18 +98,27 @@ fn is_secret_variable(name: &str) -> bool {
         || VARIABLES.iter().any(|ending| strip_ending(name, ending).is_some())
         // `PWD` alone is the shell's folder.
         || name.to_ascii_uppercase().ends_with("_PWD")
-        || name.starts_with("OTEL_") && name.ends_with("_HEADERS")
+        || (name.starts_with("OTEL_") && name.ends_with("_HEADERS"))
 }
 
 /// Returns whether the name or the value of a variable suggests a secret.
 pub fn is_confidential(name: &str, value: &str) -> bool {
-    let mut assigned = value.rsplit('=').skip(1).map(str::trim_end);
     is_secret_variable(name)
         || looks_like_a_key(value)
         || has_password(value)
-        // Such an address has a key in the place of the user.
-        || strip_ending(name, "dsn").is_some() && value.starts_with("http") && value.contains('@')
-        || assigned.any(is_secret_variable)
+        || is_dsn_with_key(name, value)
+        || assigns_secret(value)
+}
+
+/// Returns whether a variable such as `SENTRY_DSN` has a URL with a key in the place of the user.
+fn is_dsn_with_key(name: &str, value: &str) -> bool {
+    strip_ending(name, "dsn").is_some() && value.starts_with("http") && value.contains('@')
+}
+
+/// Returns whether a secret's name precedes a `=` in a value, as in `host=h password = p`.
+fn assigns_secret(value: &str) -> bool {
+    let before_each_sign = value.rsplit('=').skip(1);
+    before_each_sign.map(str::trim_end).any(is_secret_variable)
 }
 
 /// Returns whether a value is PEM, PEM encoded in base64, or the base64 body of a PEM section.
@@ -118,11 +133,14 @@ pub fn looks_like_a_key(text: &str) -> bool {
 
 /// Returns whether a value has a token, or an address with a password. It may lack a scheme.
 pub fn has_password(value: &str) -> bool {
-    let has_account = |address: &str| {
-        let user = address.rsplit_once('@').and_then(|(user, _)| user.split('/').next());
-        user.is_some_and(|user| user.contains(':'))
-    };
-    value.split("://").any(has_account) || hide(value) != value
+    value.split("://").any(starts_with_account) || hide(value) != value
+}
+
+/// Returns whether an address without its scheme starts with `user:password@`.
+fn starts_with_account(address: &str) -> bool {
+    let Some((before_host, _)) = address.rsplit_once('@') else { return false };
+    let account = before_host.split('/').next().unwrap_or_default();
+    account.contains(':')
 }
 
 /// Replaces the secrets that need no name: the passwords of URLs, and JSON Web Tokens.
@@ -147,9 +165,12 @@ fn hide_keyword(text: &str) -> String {
     let mut parts = text.split(KEYWORD);
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let quoted =
-            part.strip_prefix('\'').map(|rest| rest.find("' ").map_or(part.len(), |at| at + 2));
-        let end = quoted.or_else(|| part.find(URL_ENDS)).unwrap_or(part.len());
+        let value_end = match part.strip_prefix('\'') {
+            // The value includes both of its quotes.
+            Some(quoted) => quoted.find("' ").map(|length| length + 2),
+            None => part.find(URL_ENDS),
+        };
+        let end = value_end.unwrap_or(part.len());
         out.extend([KEYWORD, HIDDEN, &part[end..]]);
     }
     out
@@ -157,9 +178,8 @@ fn hide_keyword(text: &str) -> String {
 
 /// Hides the secret parameters of the URL at the start of a text.
 fn hide_parameters(text: &str) -> String {
-    let (url, rest) = text.split_at(
-        text.find(|letter| URL_ENDS.contains(&letter) || letter == '\\').unwrap_or(text.len()),
-    );
+    let url_end = text.find(|letter| URL_ENDS.contains(&letter) || letter == '\\');
+    let (url, rest) = text.split_at(url_end.unwrap_or(text.len()));
     let Some((address, query)) = url.split_once('?') else { return text.to_owned() };
     let pairs = query.split('&').map(|pair| match pair.split_once('=') {
         Some((name, _)) if is_secret_name(name) => format!("{name}={HIDDEN}"),
@@ -172,11 +192,17 @@ fn hide_parameters(text: &str) -> String {
 fn password_range(text: &str, is_web: bool) -> Option<std::ops::Range<usize>> {
     let url = text.split(URL_ENDS).next()?;
     let authority = url.split(['/', '?']).next()?;
-    let start = authority.find(':').filter(|_| !authority.starts_with('['))? + 1;
+    // The colons of an IPv6 address don't start a password.
+    if authority.starts_with('[') {
+        return None;
+    }
+
+    let start = authority.find(':')? + 1;
     let is_port = authority[start..].bytes().all(|byte| byte.is_ascii_digit());
     // The path and the query of a web address often have an `@` of their own.
     let searched = if is_web && (is_port || authority.contains('@')) { authority } else { url };
-    Some(start..start + searched[start..].rfind('@')?)
+    let length = searched[start..].rfind('@')?;
+    Some(start..start + length)
 }
 
 /// Hides each token, also one that is cut off after its first dot.
@@ -199,8 +225,7 @@ fn hide_tokens(mut rest: &str) -> String {
 /// Works on malformed URLs too, since those are the ones that errors quote.
 #[must_use]
 pub fn redact_url(text: &str) -> String {
-    let is_scheme = |end: &usize| text[..*end].bytes().all(|byte| byte.is_ascii_alphanumeric());
-    let (scheme, rest) = text.split_at(text.find("://").filter(is_scheme).map_or(0, |end| end + 3));
+    let (scheme, rest) = split_scheme(text);
     let (rest, query) = rest.split_at(rest.find(['?', '#']).unwrap_or(rest.len()));
     if query.contains('@') {
         // Either the password contains `?` or the query contains `@`. Both sides may be secret.
@@ -221,21 +246,36 @@ pub fn redact_url(text: &str) -> String {
     }
 }
 
+/// Splits a URL after its `://`. The first part is empty if the URL doesn't start with a scheme.
+fn split_scheme(url: &str) -> (&str, &str) {
+    if let Some((scheme, _)) = url.split_once("://")
+        && scheme.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    {
+        return url.split_at(scheme.len() + "://".len());
+    }
+    ("", url)
+}
+
 /// Removes the credentials from URLs and quoted Go DSNs in `text`. A password may contain spaces
 /// and `@`, so everything up to the last `@` of the line is removed.
 pub fn without_accounts(text: &str) -> String {
-    let redact = |line: &str| {
-        let line = match line.split_once("password=") {
-            Some((before, _)) => format!("{before}password=…"),
-            None => line.to_owned(),
-        };
-        let opening = if line.contains("://") { "://" } else { "'" };
-        let parts = line
-            .split_once(opening)
-            .and_then(|(before, rest)| Some((before, rest.rsplit_once('@')?.1)));
-        parts.map_or_else(|| line.clone(), |(before, host)| format!("{before}{opening}…@{host}"))
+    text.split('\n').map(line_without_accounts).collect::<Vec<_>>().join("\n")
+}
+
+fn line_without_accounts(line: &str) -> String {
+    let line = match line.split_once("password=") {
+        Some((before, _)) => format!("{before}password=…"),
+        None => line.to_owned(),
     };
-    text.split('\n').map(redact).collect::<Vec<_>>().join("\n")
+
+    // A Go DSN has no scheme, so its account follows the opening quote.
+    let opening = if line.contains("://") { "://" } else { "'" };
+    if let Some((before, address)) = line.split_once(opening)
+        && let Some((_, host)) = address.rsplit_once('@')
+    {
+        return format!("{before}{opening}…@{host}");
+    }
+    line
 }
 
 #[cfg(test)]

@@ -14,16 +14,18 @@ pub fn quote_for_posix(word: &str) -> String {
 }
 
 fn quote_for_powershell(word: &str) -> String {
-    let doubled = |word: String, quote: char| word.replace(quote, &format!("{quote}{quote}"));
-    format!("'{}'", POWERSHELL_QUOTES.into_iter().fold(word.to_owned(), doubled))
+    let mut escaped = word.to_owned();
+    for quote in POWERSHELL_QUOTES {
+        escaped = escaped.replace(quote, &format!("{quote}{quote}"));
+    }
+    format!("'{escaped}'")
 }
 
 /// Whether every PowerShell reads the quoted words of a POSIX command in the same way. Windows
 /// PowerShell also drops the double quotes within a word.
 pub fn has_portable_quotes(command: &str) -> bool {
-    !command.contains(r"'\''")
-        && !command.contains('"')
-        && !command.contains(&POWERSHELL_QUOTES[1..])
+    let typographic_quotes = &POWERSHELL_QUOTES[1..];
+    !command.contains(r"'\''") && !command.contains('"') && !command.contains(typographic_quotes)
 }
 
 #[cfg(test)]

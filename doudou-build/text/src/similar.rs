@@ -7,18 +7,24 @@ pub fn closest<'a>(
 ) -> Option<&'a str> {
     let written: Vec<char> = written.chars().collect();
     let mut best = None;
-    let mut least = usize::MAX;
+    let mut best_distance = usize::MAX;
     for candidate in candidates {
         let length = candidate.chars().count();
-        let bound = least.min(length.div_ceil(3) + 1);
-        // Each missing character and each unknown one costs an edit.
-        if length.abs_diff(written.len()) < bound
-            && candidate.chars().filter(|c| !written.contains(c)).count() < bound
-            && let distance = distance(&written, &candidate.chars().collect::<Vec<_>>())
-            && distance < bound
+        // A candidate wins only with a distance below this bound.
+        let bound = best_distance.min(length.div_ceil(3) + 1);
+
+        // Skip the full comparison if possible. The difference in length costs that many edits, and
+        // so do the characters that `written` lacks.
+        if length.abs_diff(written.len()) >= bound
+            || candidate.chars().filter(|c| !written.contains(c)).count() >= bound
         {
+            continue;
+        }
+
+        let distance = distance(&written, &candidate.chars().collect::<Vec<_>>());
+        if distance < bound {
             best = Some(candidate);
-            least = distance;
+            best_distance = distance;
         }
     }
     best
@@ -27,18 +33,22 @@ pub fn closest<'a>(
 /// Whether two names are [alike](is_alike), or one typing error apart.
 pub fn is_slip(one: &str, other: &str) -> bool {
     let [a, b] = [one, other].map(|name| name.to_ascii_uppercase().chars().collect::<Vec<_>>());
-    is_alike(one, other) || a.len().abs_diff(b.len()) <= 1 && distance(&a, &b) <= 1
+    is_alike(one, other) || (a.len().abs_diff(b.len()) <= 1 && distance(&a, &b) <= 1)
 }
 
 /// Returns the optimal string alignment distance between two strings.
 fn distance(a: &[char], b: &[char]) -> usize {
+    // `rows[i][j]` is the distance between `a[..i]` and `b[..j]`.
     let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];
     for i in 1..=a.len() {
         let mut row = vec![i];
         for j in 1..=b.len() {
             let replaced = rows[i - 1][j - 1] + usize::from(a[i - 1] != b[j - 1]);
-            let mut least = replaced.min(rows[i - 1][j] + 1).min(row[j - 1] + 1);
-            if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
+            let deleted = rows[i - 1][j] + 1;
+            let inserted = row[j - 1] + 1;
+            let mut least = replaced.min(deleted).min(inserted);
+            let is_transposed = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
+            if is_transposed {
                 least = least.min(rows[i - 2][j - 2] + 1);
             }
             row.push(least);

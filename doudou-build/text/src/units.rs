@@ -21,26 +21,36 @@ fn go_duration(text: &str) -> Option<Duration> {
     let mut rest = text.strip_prefix('+').unwrap_or(text);
     let mut nanos = 0_u64;
     loop {
-        let (number, after) = rest.split_at(rest.find(|c| !is_numeric(c))?);
+        let unit_start = rest.find(|c| !is_numeric(c))?;
+        let (number, after) = rest.split_at(unit_start);
         let (unit, after) = after.split_at(after.find(is_numeric).unwrap_or(after.len()));
-        let unit: u128 = match unit {
-            "ns" => 1,
-            "us" | "\u{b5}s" | "\u{3bc}s" => 1_000,
-            "ms" => 1_000_000,
-            "s" => 1_000_000_000,
-            "m" => 60_000_000_000,
-            "h" => 3_600_000_000_000,
-            _ => return None,
-        };
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        let digits: u128 = [whole, fraction].concat().parse().ok()?;
-        let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
-        nanos = nanos.checked_add((digits.checked_mul(unit)? / scale).try_into().ok()?)?;
+        nanos = nanos.checked_add(nanoseconds(number, unit)?)?;
         if after.is_empty() {
             return Some(Duration::from_nanos(nanos));
         }
         rest = after;
     }
+}
+
+/// Converts a decimal number with one of Go's units to nanoseconds, rounding down.
+fn nanoseconds(number: &str, unit: &str) -> Option<u64> {
+    let nanos_per_unit: u128 = match unit {
+        "ns" => 1,
+        "us" | "\u{b5}s" | "\u{3bc}s" => 1_000,
+        "ms" => 1_000_000,
+        "s" => 1_000_000_000,
+        "m" => 60_000_000_000,
+        "h" => 3_600_000_000_000,
+        _ => return None,
+    };
+
+    // `1.25` is computed as 125 / 100.
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let numerator: u128 = [whole, fraction].concat().parse().ok()?;
+    let decimal_places = u32::try_from(fraction.len()).ok()?;
+    let denominator = 10_u128.checked_pow(decimal_places)?;
+    let nanos = numerator.checked_mul(nanos_per_unit)? / denominator;
+    u64::try_from(nanos).ok()
 }
 
 /// Parses a whole number with an optional unit (B, KiB, MiB, GiB, kB, MB or GB, in any case).
@@ -65,9 +75,12 @@ pub fn parse_size(text: &str) -> Option<u64> {
 
 /// Expresses `bytes` in the largest of GiB, MiB and KiB that gives a whole number above zero.
 pub fn binary_unit(bytes: u64) -> Option<(u64, &'static str)> {
-    let mut units = [(30, "GiB"), (20, "MiB"), (10, "KiB")].into_iter();
-    let (shift, unit) = units.find(|(shift, _)| bytes > 0 && bytes.trailing_zeros() >= *shift)?;
-    Some((bytes >> shift, unit))
+    for (size, unit) in [(1_u64 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")] {
+        if bytes > 0 && bytes.is_multiple_of(size) {
+            return Some((bytes / size, unit));
+        }
+    }
+    None
 }
 
 #[cfg(test)]

@@ -2,26 +2,32 @@
 
 /// Splits `C:\src` or `C:/src` into the drive and the rest.
 fn split_drive(path: &str) -> Option<(&str, &str)> {
-    matches!(path.as_bytes(), [b'A'..=b'Z' | b'a'..=b'z', b':', b'\\' | b'/', ..])
-        .then(|| path.split_at(2))
+    match path.as_bytes() {
+        [b'A'..=b'Z' | b'a'..=b'z', b':', b'\\' | b'/', ..] => Some(path.split_at(2)),
+        _ => None,
+    }
 }
 
 /// Removes the prefix `\\?\` of a canonical path, which git and other programs reject.
 pub fn without_verbatim_prefix(path: &str) -> Option<String> {
     let rest = path.strip_prefix(r"\\?\")?;
-    let share = rest.strip_prefix(r"UNC\").map(|share| format!(r"\\{share}"));
-    share.or_else(|| split_drive(rest).map(|_| rest.to_owned()))
+    if let Some(share) = rest.strip_prefix(r"UNC\") {
+        return Some(format!(r"\\{share}"));
+    }
+    // A path such as `\\?\Volume{1}\a` has no spelling without the prefix.
+    if split_drive(rest).is_some() { Some(rest.to_owned()) } else { None }
 }
 
 /// Spells a path for a manifest in `folder` so that Linux reads it too. On the folder's drive,
 /// `C:\src` becomes `/src`. Other paths stay unchanged.
 pub fn portable_path(path: &str, folder: &str) -> String {
-    match split_drive(path).zip(split_drive(folder)) {
-        Some(((drive, rest), (own, _))) if drive.eq_ignore_ascii_case(own) => {
-            rest.replace('\\', "/")
-        }
-        _ => path.to_owned(),
+    if let Some((drive, rest)) = split_drive(path)
+        && let Some((folder_drive, _)) = split_drive(folder)
+        && drive.eq_ignore_ascii_case(folder_drive)
+    {
+        return rest.replace('\\', "/");
     }
+    path.to_owned()
 }
 
 /// Undoes [`portable_path`] in the text of a manifest from `folder`, for a copy on another drive.

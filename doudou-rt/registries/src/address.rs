@@ -44,6 +44,8 @@ impl AddressVariable {
         }
     }
 
+    /// Adds the scheme, the port and the path that an address omits. A URL with a scheme doesn't
+    /// get the default port.
     fn url(&self, address: &str) -> Result<String, String> {
         if address.is_empty() {
             return Err("an address is empty".to_owned());
@@ -59,11 +61,9 @@ impl AddressVariable {
             return Err("it should begin with http:// or https://".to_owned());
         };
 
-        let port = if has_scheme || authority.as_str() != authority.host() {
-            String::new()
-        } else {
-            format!(":{}", self.default_port)
-        };
+        let has_port = authority.as_str() != authority.host();
+        let port =
+            if has_scheme || has_port { String::new() } else { format!(":{}", self.default_port) };
         let path = match uri.path().trim_end_matches('/') {
             "" => self.default_path,
             path => path,

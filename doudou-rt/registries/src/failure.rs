@@ -25,7 +25,8 @@ pub(crate) fn describe<'a>(
 ) -> String {
     let (Some(status), Some(body)) = (error.status(), error.body()) else {
         return match error {
-            // These have the URL themselves. A refused certificate may look like any closed connection.
+            // A transport error's message already has the URL. A refused certificate may look like
+            // any closed connection.
             ClientError::Transport(_) if url.starts_with("https:") => format!(
                 "{error}; if the server is up, check {prefix}_CA_CERT and {prefix}_CLIENT_CERT"
             ),

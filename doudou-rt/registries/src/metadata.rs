@@ -111,7 +111,8 @@ impl Metadata {
 
     /// Whether the instance is a doudou server that has started after this one.
     pub(crate) fn is_newer_than(&self, own: &OwnEndpoint) -> bool {
-        self.get(STARTED_AT).and_then(|time| time.parse().ok()) > Some(own.started_at)
+        let Some(started_at) = self.get(STARTED_AT) else { return false };
+        started_at.parse::<u64>().is_ok_and(|started_at| started_at > own.started_at)
     }
 
     /// Returns a key whose value keeps the calls of clients from reaching this server.
@@ -135,7 +136,7 @@ impl Metadata {
 
 /// Whether doudou's clients read a key. Another letter case is refused too, as a likely mistake.
 fn is_reserved(key: &str) -> bool {
-    let is_key = |own: &&str| own.eq_ignore_ascii_case(key);
+    let is_key = |reserved: &&str| reserved.eq_ignore_ascii_case(key);
     [ROOT_PATH, WEIGHT, SECURE, ZONE, REGISTER_AT].iter().any(is_key)
         || key.to_ascii_lowercase().starts_with("doudou")
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::fmt;
+use std::sync::Arc;
 
 use doudou_rt::registry::discover::{InvalidEndpoint, Resolved};
 use doudou_rt::registry::{Endpoint, EndpointState};
@@ -31,6 +32,14 @@ impl Entry {
     }
 }
 
+/// Facts about the healthy entries of a service, by which the unhealthy ones are judged.
+struct Healthy {
+    /// The base URLs of all healthy entries.
+    urls: HashSet<Arc<str>>,
+    /// Whether one of them has the metadata that the client requires.
+    has_accepted: bool,
+}
+
 /// The pairs that a client requires in the metadata of an instance.
 #[derive(Clone, Default)]
 pub(crate) struct Selection(Vec<(String, String)>);
@@ -42,32 +51,17 @@ impl Selection {
 
     /// Divides the entries of a service into those that get calls and the others.
     pub(crate) fn apply(&self, listed: Vec<Result<Entry, InvalidEndpoint>>) -> Resolved {
-        let healthy = || listed.iter().flatten().filter(|entry| entry.is_healthy());
-        let healthy_urls: HashSet<_> =
-            healthy().map(|entry| entry.endpoint.base_url.clone()).collect();
-        let has_healthy = healthy().any(|entry| self.accepts(entry));
-
-        let gets_calls = |entry: &Entry| {
-            if !self.accepts(entry) || entry.is_withdrawn() {
-                return false;
-            }
-            if entry.is_healthy() {
-                return true;
-            }
-            // The healthy entry describes the process that is at this address now.
-            if healthy_urls.contains(&entry.endpoint.base_url) {
-                return false;
-            }
-            // Another service may have taken the address, and only a doudou server lets its
-            // callers name the service that they mean.
-            entry.metadata.is_of_doudou() || !has_healthy
+        let healthy_entries = || listed.iter().flatten().filter(|entry| entry.is_healthy());
+        let healthy = Healthy {
+            urls: healthy_entries().map(|entry| entry.endpoint.base_url.clone()).collect(),
+            has_accepted: healthy_entries().any(|entry| self.accepts(entry)),
         };
 
         let mut called = Vec::new();
         let mut excluded = Vec::new();
         for entry in listed {
             match entry {
-                Ok(entry) if gets_calls(&entry) => called.push(Ok(entry.endpoint)),
+                Ok(entry) if self.gets_calls(&entry, &healthy) => called.push(Ok(entry.endpoint)),
                 Ok(entry) => excluded.push(entry.endpoint),
                 Err(invalid) => called.push(Err(invalid)),
             }
@@ -75,6 +69,22 @@ impl Selection {
         let mut resolved: Resolved = called.into_iter().collect();
         resolved.excluded = excluded;
         resolved
+    }
+
+    fn gets_calls(&self, entry: &Entry, healthy: &Healthy) -> bool {
+        if !self.accepts(entry) || entry.is_withdrawn() {
+            return false;
+        }
+        if entry.is_healthy() {
+            return true;
+        }
+        // The healthy entry describes the process that is at this address now.
+        if healthy.urls.contains(&entry.endpoint.base_url) {
+            return false;
+        }
+        // Another service may have taken the address, and only a doudou server lets its callers
+        // name the service that they mean.
+        entry.metadata.is_of_doudou() || !healthy.has_accepted
     }
 
     fn accepts(&self, entry: &Entry) -> bool {

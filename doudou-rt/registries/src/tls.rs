@@ -14,6 +14,13 @@ pub(crate) struct PemFile {
     pub(crate) path: Option<PathBuf>,
 }
 
+/// The kind of section that a PEM file must have.
+#[derive(Clone, Copy)]
+enum Section {
+    Certificate,
+    PrivateKey,
+}
+
 /// The files for HTTPS connections to a registry.
 pub(crate) struct Tls {
     pub(crate) authority: PemFile,
@@ -24,7 +31,7 @@ pub(crate) struct Tls {
 impl Tls {
     /// Returns a client for a URL of the variable `name`. It doesn't connect yet.
     pub(crate) fn client(&self, name: &'static str, url: &str) -> Result<Client, ConfigError> {
-        let authority = self.authority.read("CERTIFICATE")?;
+        let authority = self.authority.read(Section::Certificate)?;
         let identity = self.identity()?;
         let has_certificate = authority.is_some() || identity.is_some();
         // Otherwise the token would travel in the clear, although the settings ask for TLS.
@@ -53,7 +60,9 @@ impl Tls {
 
     /// Returns the client certificate, followed by its key.
     fn identity(&self) -> Result<Option<Vec<u8>>, ConfigError> {
-        match (self.certificate.read("CERTIFICATE")?, self.key.read("PRIVATE KEY")?) {
+        let certificate = self.certificate.read(Section::Certificate)?;
+        let key = self.key.read(Section::PrivateKey)?;
+        match (certificate, key) {
             (Some(certificate), Some(key)) => Ok(Some([certificate, key].join(&b'\n'))),
             (Some(_), None) => Err(self.key.wrong("the file with the client certificate's key")),
             (None, Some(_)) => Err(self.certificate.wrong("the file with the key's certificate")),
@@ -72,9 +81,8 @@ impl Tls {
 }
 
 impl PemFile {
-    /// Returns the file from its first section on. `label` is the end of a section's name that the
-    /// file must have.
-    fn read(&self, label: &str) -> Result<Option<Vec<u8>>, ConfigError> {
+    /// Returns the file from its first section on, or `None` if the variable is unset.
+    fn read(&self, required: Section) -> Result<Option<Vec<u8>>, ConfigError> {
         let Some(path) = &self.path else { return Ok(None) };
         if path.to_string_lossy().contains("-----BEGIN") {
             return Err(wrong_value(self.variable, "…", "the name of a PEM file, not its content"));
@@ -84,12 +92,15 @@ impl PemFile {
         if text.contains("ENCRYPTED") {
             return Err(self.wrong("a PEM file without a passphrase"));
         }
+
+        // Only the end of the label is compared, so `RSA PRIVATE KEY` matches too.
+        let (label_end, accepts) = match required {
+            Section::Certificate => ("CERTIFICATE-----", "a PEM file with a certificate"),
+            Section::PrivateKey => ("PRIVATE KEY-----", "a PEM file with a private key"),
+        };
         match text.find("-----BEGIN") {
-            Some(start) if text.contains(&format!("{label}-----")) => {
-                Ok(Some(text[start..].into()))
-            }
-            _ if label == "CERTIFICATE" => Err(self.wrong("a PEM file with a certificate")),
-            _ => Err(self.wrong("a PEM file with a private key")),
+            Some(start) if text.contains(label_end) => Ok(Some(text[start..].into())),
+            _ => Err(self.wrong(accepts)),
         }
     }
 

@@ -111,12 +111,14 @@ impl Files {
         let package = package.filter(|package| env::current_dir().ok().as_ref() != Some(package));
         let mut files = Self::of_directory(Path::new(""), environment);
         for directory in package.into_iter().chain(["..".into()]) {
-            if files.paths.is_empty() {
-                let mut found = Self::of_directory(&directory, environment);
-                found.profile_warnings.append(&mut files.profile_warnings);
-                found.profile.others.append(&mut files.profile.others);
-                files = found;
+            if !files.paths.is_empty() {
+                break;
             }
+            // Keep the hints from the directories in which no file was read.
+            let mut next = Self::of_directory(&directory, environment);
+            next.profile_warnings.append(&mut files.profile_warnings);
+            next.profile.others.append(&mut files.profile.others);
+            files = next;
         }
         files
     }
@@ -125,54 +127,57 @@ impl Files {
     /// from the environment, `.env.local` or `.env`.
     pub fn of_directory(directory: &Path, environment: Environment<'_>) -> Self {
         let read = |name: &str| Self::if_present(&directory.join(name), environment);
-        let named_by = |files: &Self| {
-            let entry = files.entries.get(PROFILE)?;
-            Some((entry.value.trim().to_owned(), Selection::File(entry.file.clone())))
-        };
-        let exported = environment(PROFILE).filter(|name| !name.is_empty());
-        let exported = exported.map(|name| (name.trim().to_owned(), Selection::Environment));
+        let exported = exported_profile(environment);
         let base = read(".env");
+        let named_by_base = base.named_profile();
+
         // Tests must not depend on a developer's local overrides.
-        let is_test = exported
-            .clone()
-            .or_else(|| named_by(&base))
-            .is_some_and(|selected| selected.0 == "test");
+        let selected_without_local = exported.as_ref().or(named_by_base.as_ref());
+        let is_test = selected_without_local.is_some_and(|profile| profile.name == "test");
         let local = if is_test { Self::default() } else { read(".env.local") };
-        let selected = exported.or_else(|| named_by(&local)).or_else(|| named_by(&base));
+        let selected = exported.or_else(|| local.named_profile()).or(named_by_base);
 
         let mut files = Self::default();
-        let [own_local, own] = match selected.filter(|(name, _)| !name.is_empty()) {
-            Some((name, _)) if !is_profile(&name) => {
-                files.error = Some(Error::Profile(name));
-                Default::default()
+        let mut profile_local = Self::default();
+        let mut profile_base = Self::default();
+        match selected.filter(|profile| !profile.name.is_empty()) {
+            Some(profile) if !is_profile(&profile.name) => {
+                files.error = Some(Error::Profile(profile.name));
             }
-            Some((name, selection)) => {
-                files.profile = Profile::new(name, selection);
-                let own =
-                    [".local", ""].map(|suffix| files.profile.read(directory, suffix, environment));
-                files.profile.list_others(directory);
-                files.profile.compare(&local);
-                files.profile.compare(&base);
-                own
+            Some(mut profile) => {
+                profile_local = profile.read(directory, ".local", environment);
+                profile_base = profile.read(directory, "", environment);
+                profile.list_others(directory);
+                profile.note_repeated(&local);
+                profile.note_repeated(&base);
+                files.profile = profile;
             }
-            None => {
-                let unread = [".env.dev.local", ".env.dev"].map(|name| directory.join(name));
-                files.profile_warnings.extend(unread.iter().filter(|path| path.is_file()).map(
-                    |path| {
-                        format!(
-                            "{} is not read because {PROFILE} is not set, although go-doudou would \
-                         read it; set {PROFILE}=dev to use it",
-                            path.display()
-                        )
-                    },
-                ));
-                Default::default()
-            }
-        };
-        for file in [own_local, local, own, base] {
+            None => files.warn_of_unread_dev_files(directory),
+        }
+
+        for file in [profile_local, local, profile_base, base] {
             files.append(file);
         }
         files
+    }
+
+    /// Returns the profile that `GDD_ENV` names in these files. Its own files aren't read yet.
+    fn named_profile(&self) -> Option<Profile> {
+        let entry = self.entries.get(PROFILE)?;
+        Some(Profile::new(entry.value.trim().to_owned(), Selection::File(entry.file.clone())))
+    }
+
+    fn warn_of_unread_dev_files(&mut self, directory: &Path) {
+        for name in [".env.dev.local", ".env.dev"] {
+            let path = directory.join(name);
+            if path.is_file() {
+                self.profile_warnings.push(format!(
+                    "{} is not read because {PROFILE} is not set, although go-doudou would \
+                     read it; set {PROFILE}=dev to use it",
+                    path.display()
+                ));
+            }
+        }
     }
 
     fn if_present(path: &Path, environment: Environment<'_>) -> Self {
@@ -204,14 +209,20 @@ impl Files {
 
     /// Returns the files, or their first error.
     pub fn checked(mut self) -> Result<Self, Error> {
-        self.error.take().map_or(Ok(self), Err)
+        match self.error.take() {
+            Some(error) => Err(error),
+            None => Ok(self),
+        }
     }
 
     /// Returns the assignment of `name`, unless the environment overrides it. An empty environment
     /// variable counts as an override only for `GDD_PORT` and `GDD_MEM_PORT`.
     pub fn entry(&self, name: &str, environment: Environment<'_>) -> Option<&Entry> {
-        let overrides = |value: String| !value.is_empty() || PORTS.contains(&name);
-        self.entries.get(name).filter(|_| !environment(name).is_some_and(overrides))
+        let entry = self.entries.get(name)?;
+        match environment(name) {
+            Some(exported) if !exported.is_empty() || PORTS.contains(&name) => None,
+            _ => Some(entry),
+        }
     }
 
     /// Looks a variable up in the environment of this process, then in the files.
@@ -224,16 +235,26 @@ impl Files {
         let mut warnings = self.profile_warnings.clone();
         for name in self.entries.keys().filter(|name| is_used(name)) {
             let Some(entry) = self.entry(name, environment) else { continue };
-            let was_hidden = (environment(name).is_some() && !entry.value.is_empty()).then_some(
-                "applies although it is empty in the environment: an empty variable doesn't hide \
-                 the file's value, unlike in go-doudou and earlier versions",
-            );
-            for warning in entry.warnings.iter().map(String::as_str).chain(was_hidden) {
+            for warning in &entry.warnings {
                 warnings.push(format!("{}: {name} {warning}", entry.location()));
+            }
+            // The entry applies, so the variable is empty if the environment has it.
+            if environment(name).is_some() && !entry.value.is_empty() {
+                warnings.push(format!(
+                    "{}: {name} applies although it is empty in the environment: an empty variable \
+                     doesn't hide the file's value, unlike in go-doudou and earlier versions",
+                    entry.location()
+                ));
             }
         }
         warnings
     }
+}
+
+/// Returns the profile that `GDD_ENV` names in the environment. Its own files aren't read yet.
+fn exported_profile(environment: Environment<'_>) -> Option<Profile> {
+    let name = environment(PROFILE).filter(|name| !name.is_empty())?;
+    Some(Profile::new(name.trim().to_owned(), Selection::Environment))
 }
 
 /// Whether there may be a file. Python's virtual environments are often directories named `.env`.

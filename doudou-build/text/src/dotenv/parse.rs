@@ -18,6 +18,7 @@ impl Files {
             Ok(text) => text,
             Err(reason) => return Self::unreadable(path, invalid(reason.to_owned())),
         };
+
         let mut files = Self { paths: vec![path.to_owned()], ..Self::default() };
         let mut rest = text.as_str();
         let mut line = 1;
@@ -25,11 +26,13 @@ impl Files {
         while !rest.is_empty() {
             let start = rest;
             let reader = ValueReader::new(&files.entries, environment, &mut budget);
-            match statement(&mut rest, reader, environment) {
-                _ if budget == 0 => {
-                    let reason = format!("its variables expand to over 16 MiB in line {line}");
-                    return Self::unreadable(path, invalid(reason));
-                }
+            let parsed = statement(&mut rest, reader, environment);
+            if budget == 0 {
+                let reason = format!("its variables expand to over 16 MiB in line {line}");
+                return Self::unreadable(path, invalid(reason));
+            }
+
+            match parsed {
                 Some(Statement::Empty) => {}
                 Some(Statement::Assignment(_, value)) if value.text.contains(INVALID) => {
                     let reason = format!(
@@ -43,8 +46,11 @@ impl Files {
                     files.error.get_or_insert(Error::Line(path.to_owned(), line));
                 }
             }
-            rest = rest.split_once('\n').unwrap_or_default().1;
-            line += start[..start.len() - rest.len()].matches('\n').count();
+
+            // Go to the next line. A quoted value may have spanned several.
+            rest = rest.split_once('\n').map_or("", |(_, next_lines)| next_lines);
+            let consumed = &start[..start.len() - rest.len()];
+            line += consumed.matches('\n').count();
         }
         files
     }
@@ -80,8 +86,8 @@ fn statement<'a>(
 ) -> Option<Statement<'a>> {
     // Concatenated files have byte order marks in the middle.
     let text = rest.trim_start_matches(|c| is_blank(c) || c == '\u{feff}');
-    let ends = |text: &str| first_line(text).is_empty() || text.starts_with('#');
-    if ends(text) {
+    let is_at_end = |text: &str| first_line(text).is_empty() || text.starts_with('#');
+    if is_at_end(text) {
         return Some(Statement::Empty);
     }
     let (name, after) = match split_name(text) {
@@ -92,8 +98,8 @@ fn statement<'a>(
         return None;
     }
     // Docker takes a name without a value from the environment.
-    if ends(after) {
-        return environment(name).map(|_| Statement::Empty);
+    if is_at_end(after) {
+        return if environment(name).is_some() { Some(Statement::Empty) } else { None };
     }
     *rest = after.strip_prefix(['=', ':'])?;
     Some(Statement::Assignment(name, reader.read(rest)?))

@@ -1,4 +1,4 @@
-//! The selected profile: who selected it, and what its own files say.
+//! The selected profile: how it was selected, and the assignments in its own files.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -67,8 +67,8 @@ impl Profile {
         let mut files =
             if is_present(&path) { self.add(&path, environment) } else { Files::default() };
         // A profile's file can't select another profile.
-        if let Some(entry) =
-            files.entries.remove(PROFILE).filter(|entry| entry.value.trim() != self.name)
+        if let Some(entry) = files.entries.remove(PROFILE)
+            && entry.value.trim() != self.name
         {
             files.profile_warnings.push(format!(
                 "{}: {PROFILE} has no effect here; set it in the environment, .env.local or .env",
@@ -86,42 +86,60 @@ impl Profile {
             Err(error) => return Files::unreadable(path, error),
         };
         let files = Files::parse(path, &bytes, environment);
-        // The environment can also override a variable that the file's own URL refers to.
-        let others = |name: &str| environment(name).filter(|_| !files.entries.contains_key(name));
-        let filled = Files::parse(path, &bytes, &|name| environment(name).or(Some("set".into())));
-        let is_empty = |all: &Files, name: &str| {
-            all.entries.get(name).is_none_or(|entry| entry.value.is_empty())
+
+        // A value that is empty only in `files` is empty because of an unset variable.
+        let with_all_set =
+            Files::parse(path, &bytes, &|name| environment(name).or(Some("set".into())));
+        let is_empty = |parsed: &Files, name: &str| {
+            parsed.entries.get(name).is_none_or(|entry| entry.value.is_empty())
         };
-        for (name, mut entry) in Files::parse(path, &bytes, &others).entries {
-            entry.is_truncated = is_empty(&files, &name) && !is_empty(&filled, &name);
+
+        // The environment can also override a variable that the file's own URL refers to. So the
+        // profile's entries are parsed without the environment's values for the file's variables.
+        let without_overrides =
+            |name: &str| if files.entries.contains_key(name) { None } else { environment(name) };
+        for (name, mut entry) in Files::parse(path, &bytes, &without_overrides).entries {
+            entry.is_truncated = is_empty(&files, &name) && !is_empty(&with_all_set, &name);
             self.entries.entry(name).or_insert(entry);
         }
         files
     }
 
-    /// Notes which of its variables are the same in a file of no profile.
-    pub(super) fn compare(&mut self, shared: &Files) {
-        let own = self.entries.iter();
-        let same = own.filter(|(name, own)| {
-            shared.entries.get(*name).is_some_and(|entry| entry.value == own.value)
-        });
-        self.repeated.extend(same.map(|(name, _)| name.clone()));
+    /// Notes which of its variables have the same value in `shared`, a `.env` or `.env.local`.
+    pub(super) fn note_repeated(&mut self, shared: &Files) {
+        for (name, entry) in &self.entries {
+            if shared.entries.get(name).is_some_and(|other| other.value == entry.value) {
+                self.repeated.push(name.clone());
+            }
+        }
     }
 
+    /// Fills [`others`](Self::others) from the files in `directory`, if this profile has no file.
     pub(super) fn list_others(&mut self, directory: &Path) {
-        if self.paths.is_empty() {
-            let entries = fs::read_dir(directory.join(".")).into_iter().flatten().flatten();
-            let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-            // Development needs no file, so only `dev` beside `.env.development` is suspicious.
-            let is_rival = |other: &str| {
-                if self.is_development() {
-                    other.starts_with(&self.name) || self.name.starts_with(other)
-                } else {
-                    !is_development(other)
-                }
-            };
-            self.others = names.filter(|file| profile_of(file).is_some_and(is_rival)).collect();
-            self.others.sort();
+        if !self.paths.is_empty() {
+            return;
+        }
+
+        let mut others = Vec::new();
+        let entries = fs::read_dir(directory.join(".")).into_iter().flatten().flatten();
+        for entry in entries {
+            if let Ok(file) = entry.file_name().into_string()
+                && profile_of(&file).is_some_and(|other| self.may_be_mistaken_for(other))
+            {
+                others.push(file);
+            }
+        }
+        others.sort();
+        self.others = others;
+    }
+
+    /// Whether the profile `other` may have been meant instead of this one.
+    fn may_be_mistaken_for(&self, other: &str) -> bool {
+        // Development needs no file, so only `dev` beside `.env.development` is suspicious.
+        if self.is_development() {
+            other.starts_with(&self.name) || self.name.starts_with(other)
+        } else {
+            !is_development(other)
         }
     }
 }
@@ -130,19 +148,21 @@ impl Profile {
 fn profile_of(file: &str) -> Option<&str> {
     let name = file.strip_prefix(".env.")?;
     let name = name.strip_suffix(".local").unwrap_or(name);
-    Some(name).filter(|name| {
-        is_profile(name) && !NO_PROFILES.split(' ').any(|excluded| excluded == *name)
-    })
+    let is_excluded = NO_PROFILES.split(' ').any(|excluded| excluded == name);
+    if is_profile(name) && !is_excluded { Some(name) } else { None }
 }
 
 impl Files {
     /// Reads the files of `--env`: a file with this path, or else the profile with this name.
     pub fn of_argument(argument: &Path) -> Self {
-        let is_name = |name: &&str| !name.is_empty() && is_profile(name);
-        match argument.to_str().filter(is_name) {
-            Some(name) if !is_present(argument) => Self::of_name(name),
-            _ => Self::of_path(argument),
+        if let Some(name) = argument.to_str()
+            && !name.is_empty()
+            && is_profile(name)
+            && !is_present(argument)
+        {
+            return Self::of_name(name);
         }
+        Self::of_path(argument)
     }
 
     /// Reads the files that `doudou deploy` does: also those in the root of a workspace, but not
@@ -151,24 +171,29 @@ impl Files {
         let mut profile = Profile::new(name.to_owned(), Selection::Name);
         let directories: Vec<_> = [PathBuf::new()].into_iter().chain(workspace_root()).collect();
         let mut files = Self::default();
-        let mut unused = Self::default();
-        for (suffix, shared) in [(".local", ".env.local"), ("", ".env")] {
-            directories
-                .iter()
-                .for_each(|directory| files.append(profile.read(directory, suffix, &process)));
-            let path = directories
-                .iter()
-                .map(|directory| directory.join(shared))
-                .find(|path| is_present(path));
-            let shared = path.map(|path| Self::of_file(&path, &process)).unwrap_or_default();
-            profile.compare(&shared);
-            if suffix.is_empty() || profile.is_development() && name != "test" {
-                files.append(shared);
-            } else {
-                unused = shared;
-            }
+
+        // Add the files by descending precedence.
+        for directory in &directories {
+            files.append(profile.read(directory, ".local", &process));
         }
-        profile.compare(&unused);
+        let local = Self::first_present(&directories, ".env.local");
+        profile.note_repeated(&local);
+        let mut unused = Self::default();
+        if profile.is_development() && name != "test" {
+            files.append(local);
+        } else {
+            unused = local;
+        }
+
+        for directory in &directories {
+            files.append(profile.read(directory, "", &process));
+        }
+        let base = Self::first_present(&directories, ".env");
+        profile.note_repeated(&base);
+        files.append(base);
+        // The first comparison with `.env.local` didn't include the profile's main file.
+        profile.note_repeated(&unused);
+
         // The deployed service doesn't get that zone. The prefix applies only with `--pre`.
         if let Some(zone) = unused.entries.remove(ZONE)
             && files.entry(ZONE, &process).is_none()
@@ -181,6 +206,7 @@ impl Files {
             ));
         }
         files.keep_table_settings(unused);
+
         if profile.paths.is_empty() {
             let cause =
                 format!("it is no file, and no profile with .env.{name} or .env.{name}.local");
@@ -189,14 +215,29 @@ impl Files {
         Self { profile, ..files }
     }
 
+    /// Reads the file of this name in the first of the `directories` that has one.
+    fn first_present(directories: &[PathBuf], name: &str) -> Self {
+        for directory in directories {
+            let path = directory.join(name);
+            if is_present(&path) {
+                return Self::of_file(&path, &process);
+            }
+        }
+        Self::default()
+    }
+
     fn of_path(path: &Path) -> Self {
         let mut profile = Profile::new(path.display().to_string(), Selection::Path);
         let mut files = profile.add(path, &process);
-        let own = path.file_name().and_then(|file| profile_of(file.to_str()?));
-        files.keep_table_settings(Self::search(&|name| match own {
-            Some(own) if name == PROFILE => Some(own.to_owned()),
+
+        // The file replaces those that are usually read. A name like `.env.prod` selects their
+        // profile.
+        let implied_profile = path.file_name().and_then(|file| profile_of(file.to_str()?));
+        let replaced = Self::search(&|name| match implied_profile {
+            Some(implied) if name == PROFILE => Some(implied.to_owned()),
             _ => process(name),
-        }));
+        });
+        files.keep_table_settings(replaced);
         Self { profile, ..files }
     }
 
@@ -212,15 +253,22 @@ impl Files {
     }
 }
 
-/// Returns the root of the workspace above the working directory. The files of a root that is a
-/// package are its own.
+/// Returns the root of the workspace above the working directory. Returns `None` if the root is a
+/// package too, because its files then belong to that package.
 fn workspace_root() -> Option<PathBuf> {
+    let has_table =
+        |manifest: &str, table| manifest.lines().any(|line| line.trim_start().starts_with(table));
     let depth = env::current_dir().ok()?.ancestors().count();
-    let mut above = (0..depth).map(|levels| iter::repeat_n("..", levels).collect::<PathBuf>());
-    let has = |text: &str, table| text.lines().any(|line| line.trim_start().starts_with(table));
-    let (root, manifest) = above.find_map(|directory| {
-        let text = fs::read_to_string(directory.join("Cargo.toml")).ok()?;
-        has(&text, "[workspace").then_some((directory, text))
-    })?;
-    (root != Path::new("") && !has(&manifest, "[package")).then_some(root)
+    for levels_up in 0..depth {
+        let directory: PathBuf = iter::repeat_n("..", levels_up).collect();
+        let Ok(manifest) = fs::read_to_string(directory.join("Cargo.toml")) else { continue };
+        if !has_table(&manifest, "[workspace") {
+            continue;
+        }
+        if levels_up == 0 || has_table(&manifest, "[package") {
+            return None;
+        }
+        return Some(directory);
+    }
+    None
 }

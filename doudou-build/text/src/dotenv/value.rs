@@ -22,6 +22,7 @@ pub(super) struct Value {
 
 /// Builds one [`Value`].
 pub(super) struct ValueReader<'a> {
+    /// The assignments in the earlier lines of the file.
     earlier: &'a BTreeMap<String, Entry>,
     environment: Environment<'a>,
     /// Remaining number of bytes that variables may expand to.
@@ -51,17 +52,14 @@ impl<'a> ValueReader<'a> {
     }
 
     fn unquoted(&mut self, line: &str) {
-        let comment = line.match_indices('#').find(|(at, _)| line[..*at].ends_with(is_blank));
-        let mut rest = comment.map_or(line, |(at, _)| &line[..at]).trim();
-        if rest.starts_with('#')
-            || [r"\\", r"\ ", r"\n", r"\'", "\\\""].iter().any(|escape| rest.contains(escape))
-            || ['\'', '"'].into_iter().any(|quote| rest.matches(quote).count() > 1)
-        {
+        let mut rest = without_comment(line).trim();
+        if has_uninterpreted_syntax(rest) {
             self.value.warnings.insert(LITERAL);
         }
         if rest.starts_with(['“', '‘', '„']) {
             self.value.warnings.insert(TYPOGRAPHIC);
         }
+
         while let Some(c) = next(&mut rest) {
             match c {
                 '\\' if rest.starts_with('$') => self.value.text.extend(next(&mut rest)),
@@ -88,21 +86,34 @@ impl<'a> ValueReader<'a> {
                 (_, c) => self.value.text.push(c),
             }
         }
+
+        // Only a comment may follow the value.
         let after = first_line(rest).trim_start();
-        (after.is_empty() || after.starts_with('#')).then_some(())
+        if after.is_empty() || after.starts_with('#') { Some(()) } else { None }
     }
 
     /// Expands the variable reference after a `$`. Keeps the `$` if no reference follows.
     fn expand(&mut self, rest: &mut &str) {
-        let Some((name, default, after)) = reference(rest) else { return self.keep_dollar() };
-        let has_braces = rest.starts_with('{');
+        let Some(Reference { name, default, has_braces, after }) = reference(rest) else {
+            return self.keep_dollar();
+        };
         let is_whole = self.value.text.is_empty() && (after.is_empty() || after.starts_with('"'));
+
+        // The environment comes first, then an earlier line, then the default. Each of them
+        // replaces an empty value too.
         let exported = (self.environment)(name);
-        let earlier =
-            self.earlier.get(name).filter(|_| exported.as_ref().is_none_or(String::is_empty));
-        self.value.is_truncated |= earlier.is_some_and(|entry| entry.is_truncated);
-        let found = earlier.map(|entry| entry.value.as_str()).or(exported.as_deref());
-        match found.filter(|text| !text.is_empty()).or(default).or(found) {
+        let mut expansion = exported.as_deref();
+        if expansion.is_none_or(str::is_empty)
+            && let Some(entry) = self.earlier.get(name)
+        {
+            self.value.is_truncated |= entry.is_truncated;
+            expansion = Some(entry.value.as_str());
+        }
+        if expansion.is_none_or(str::is_empty) && default.is_some() {
+            expansion = default;
+        }
+
+        match expansion {
             Some(text) => {
                 *self.budget = self.budget.saturating_sub(text.len());
                 if *self.budget > 0 {
@@ -127,26 +138,62 @@ impl<'a> ValueReader<'a> {
     }
 }
 
-/// Parses `NAME`, `{name}` or `{name:-default}` into the name, the default and the remaining text.
-fn reference(text: &str) -> Option<(&str, Option<&str>, &str)> {
-    let inner = text.strip_prefix('{');
-    let start = inner.unwrap_or(text);
-    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '.' && inner.is_some();
-    let (name, after) = start.split_at(start.find(|c| !is_part(c)).unwrap_or(start.len()));
+/// Removes the comment after an unquoted value. A `#` starts one only after a blank.
+fn without_comment(line: &str) -> &str {
+    for (at, _) in line.match_indices('#') {
+        let before = &line[..at];
+        if before.ends_with(is_blank) {
+            return before;
+        }
+    }
+    line
+}
+
+/// Whether an unquoted value has syntax that earlier versions interpreted, but that is now text.
+fn has_uninterpreted_syntax(value: &str) -> bool {
+    let escapes = [r"\\", r"\ ", r"\n", r"\'", "\\\""];
+    let has_escape = escapes.iter().any(|escape| value.contains(escape));
+    let has_quote_pair = ['\'', '"'].into_iter().any(|quote| value.matches(quote).count() > 1);
+    value.starts_with('#') || has_escape || has_quote_pair
+}
+
+/// A reference to a variable, after its `$`.
+struct Reference<'t> {
+    name: &'t str,
+    default: Option<&'t str>,
+    has_braces: bool,
+    /// The text that follows the reference.
+    after: &'t str,
+}
+
+/// Parses `NAME`, `{name}` or `{name:-default}` at the start of `text`.
+fn reference(text: &str) -> Option<Reference<'_>> {
+    let has_braces = text.starts_with('{');
+    let text = text.strip_prefix('{').unwrap_or(text);
+    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_' || (c == '.' && has_braces);
+    let (name, after) = text.split_at(text.find(|c| !is_part(c)).unwrap_or(text.len()));
     if !name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') {
         return None;
     }
-    if inner.is_none() {
-        return (!name.contains(char::is_lowercase)).then_some((name, None, after));
+
+    if !has_braces {
+        // `pa$word` has no variable.
+        if name.contains(char::is_lowercase) {
+            return None;
+        }
+        return Some(Reference { name, default: None, has_braces, after });
     }
+
     let (modifier, after) = after.split_at(after.find(['}', '$', '"', '\n'])?);
+    let after = after.strip_prefix('}')?;
     let default = match modifier {
         "" => None,
         _ => Some(modifier.strip_prefix(":-").or_else(|| modifier.strip_prefix('-'))?),
     };
-    Some((name, default, after.strip_prefix('}')?))
+    Some(Reference { name, default, has_braces, after })
 }
 
+/// Removes the first character of `rest`, and returns it.
 fn next(rest: &mut &str) -> Option<char> {
     let c = rest.chars().next()?;
     *rest = &rest[c.len_utf8()..];

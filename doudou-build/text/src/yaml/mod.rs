@@ -124,41 +124,20 @@ enum Position {
     Mark,
 }
 
+/// Appends a node and its final line break. `indent` is its nesting level.
 fn push(out: &mut String, node: &Node, indent: usize, position: Position) {
     match node {
         Node::List(items) if !items.is_empty() => {
-            if position == Position::Key {
-                out.push('\n');
-            }
-            for (number, item) in items.iter().enumerate() {
-                if number > 0 || position != Position::Mark {
-                    push_indent(out, indent);
-                }
+            for (index, item) in items.iter().enumerate() {
+                start_entry(out, index, indent, position);
                 out.push_str("- ");
                 push(out, item, indent + 1, Position::Mark);
             }
         }
         Node::Object(members) if !members.is_empty() => {
-            if position == Position::Key {
-                out.push('\n');
-            }
-            for (number, (name, member)) in members.iter().enumerate() {
-                if number > 0 || position != Position::Mark {
-                    push_indent(out, indent);
-                }
-                let key = line(name);
-                if key.chars().count() > LONGEST_KEY {
-                    let _ = writeln!(out, "? {key}");
-                    push_indent(out, indent);
-                    out.push_str(": ");
-                    push(out, member, indent + 1, Position::Mark);
-                    continue;
-                }
-                let _ = write!(out, "{key}:");
-                if matches!(member, Node::Scalar(_)) || is_empty(member) {
-                    out.push(' ');
-                }
-                push(out, member, indent + 1, Position::Key);
+            for (index, (name, value)) in members.iter().enumerate() {
+                start_entry(out, index, indent, position);
+                push_member(out, name, value, indent);
             }
         }
         Node::List(_) => out.push_str("[]\n"),
@@ -168,6 +147,38 @@ fn push(out: &mut String, node: &Node, indent: usize, position: Position) {
             out.push('\n');
         }
     }
+}
+
+/// Appends the whitespace before the entry at `index` of a list or an object at `position`.
+fn start_entry(out: &mut String, index: usize, indent: usize, position: Position) {
+    let is_first = index == 0;
+    match position {
+        // The first entry shares the line of the mark.
+        Position::Mark if is_first => {}
+        Position::Key if is_first => {
+            out.push('\n');
+            push_indent(out, indent);
+        }
+        _ => push_indent(out, indent),
+    }
+}
+
+fn push_member(out: &mut String, name: &str, value: &Node, indent: usize) {
+    let key = line(name);
+    if key.chars().count() > LONGEST_KEY {
+        let _ = writeln!(out, "? {key}");
+        push_indent(out, indent);
+        out.push_str(": ");
+        push(out, value, indent + 1, Position::Mark);
+        return;
+    }
+
+    let _ = write!(out, "{key}:");
+    let starts_on_same_line = matches!(value, Node::Scalar(_)) || is_empty(value);
+    if starts_on_same_line {
+        out.push(' ');
+    }
+    push(out, value, indent + 1, Position::Key);
 }
 
 fn is_empty(node: &Node) -> bool {
@@ -186,7 +197,7 @@ fn push_scalar(out: &mut String, value: &Value, indent: usize) {
     match value {
         Value::String(text) if is_block(text) => {
             out.push_str(if text.ends_with('\n') { "|" } else { "|-" });
-            // At the top there is nothing to be indented against.
+            // The lines are indented even if the string is the whole document.
             for line in text.lines() {
                 out.push('\n');
                 if !line.is_empty() {
@@ -208,7 +219,7 @@ fn is_block(text: &str) -> bool {
         && !text.ends_with("\n\n")
         && !first.is_empty()
         && !first.starts_with([' ', '\t'])
-        // A line of spaces could be the indentation of another.
+        // A parser could read a line that has only spaces as indentation.
         && text.lines().all(|line| line.is_empty() || !line.trim().is_empty())
         && text.chars().all(|c| matches!(c, '\n' | '\t') || is_printable(c))
 }
@@ -244,7 +255,7 @@ fn is_printable(c: char) -> bool {
         | '\u{A0}'..='\u{2027}'
         // Without the separators of lines and paragraphs, which break lines in 1.1.
         | '\u{202A}'..='\u{D7FF}'
-        // Without the byte order mark and what is no character.
+        // Without the byte order mark, and the noncharacters U+FFFE and U+FFFF.
         | '\u{E000}'..='\u{FEFE}'
         | '\u{FF00}'..='\u{FFFD}'
         | '\u{10000}'..='\u{10FFFF}')

@@ -18,7 +18,7 @@ use crate::source::Source;
 
 pub(super) const PROVIDER: &str = "consul";
 
-/// Timeout of a request, without the time for which it blocks.
+/// Timeout of a request. A blocking query adds its wait time.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone)]

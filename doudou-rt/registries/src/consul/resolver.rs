@@ -9,19 +9,22 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::agent::{Agent, PROVIDER, REQUEST_TIMEOUT};
-use crate::listing;
+use crate::listing::{self, AddressPointers};
 use crate::metadata::Metadata;
 use crate::selection::Entry;
 
 /// Time for which a query blocks. It is short, so that a frozen agent is soon noticed.
 const BLOCKING_QUERY_WAIT: Duration = Duration::from_secs(5);
 
+const ADDRESS_POINTERS: AddressPointers =
+    AddressPointers { host: "/Service/Address", port: "/Service/Port" };
+
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Instance {
     node: Node,
     service: Service,
-    /// Those of the node, and those of the instance.
+    /// The checks of the node and of the instance.
     checks: Option<Vec<Check>>,
 }
 
@@ -75,6 +78,7 @@ impl Resolve for Agent {
             request = request.query("tag", tag);
         }
         let answer = self.send(request.timeout(BLOCKING_QUERY_WAIT + REQUEST_TIMEOUT)).await?;
+
         let not_understood =
             || format!("{}: the response isn't that of Consul; check the port", self.url());
         let header = answer.headers.get("x-consul-index").and_then(|value| value.to_str().ok());
@@ -82,8 +86,8 @@ impl Resolve for Agent {
             header.and_then(|text| text.parse().ok()).ok_or_else(not_understood)?;
         let values: Vec<Value> =
             serde_json::from_slice(&answer.into_bytes()).map_err(|_| not_understood())?;
-        let instances = listing::read::<Instance>(&values, ["/Service/Address", "/Service/Port"])
-            .ok_or_else(not_understood)?;
+        let instances =
+            listing::read::<Instance>(&values, &ADDRESS_POINTERS).ok_or_else(not_understood)?;
         // With an index of 0, the next query would return at once.
         *last_index = new_index.max(1);
 

@@ -86,7 +86,7 @@ impl Api {
             name: String,
         }
 
-        // Nacos 2 lists this one with an empty id.
+        // Nacos 2 lists the namespace `public` with an empty id.
         if self.namespace == "public" {
             return;
         }

@@ -11,9 +11,11 @@ use serde_json::Value;
 
 use super::api::{Api, PROVIDER};
 use super::server::{Operation, Parameters};
-use crate::listing;
+use crate::listing::{self, AddressPointers};
 use crate::metadata::Metadata;
 use crate::selection::{Entry, Selection};
+
+const ADDRESS_POINTERS: AddressPointers = AddressPointers { host: "/ip", port: "/port" };
 
 /// The query of one provider. It polls, because the HTTP API has no long poll for instances.
 #[derive(Clone)]
@@ -57,9 +59,11 @@ impl Resolve for Resolver {
     async fn resolve(&self, service: &str, previous: &mut Origin) -> Result<Resolved, BoxError> {
         let mut listing = self.api.list(service).await?;
         let mut may_be_incomplete = listing.instances.is_empty();
-        // The list omits disabled instances. If a missing one still exists, nothing was lost.
+        // The list omits disabled instances. So if it is empty while an instance of the previous
+        // listing still exists, Nacos has lost nothing.
         if may_be_incomplete && self.api.has_sample(previous).await {
-            // Or it was lost, and is the first to have registered again.
+            // That instance may also have been lost, and be the first to have registered again.
+            // A second listing then shows it, and may still lack the others.
             listing = self.api.list(service).await?;
             may_be_incomplete = !listing.instances.is_empty();
         }
@@ -116,7 +120,7 @@ impl Api {
         let Ok(Body { hosts }) = serde_json::from_slice(&reply.body) else {
             return Err(self.not_understood(&reply));
         };
-        let instances = listing::read::<Instance>(&hosts, ["/ip", "/port"])
+        let instances = listing::read::<Instance>(&hosts, &ADDRESS_POINTERS)
             .ok_or_else(|| self.not_understood(&reply))?;
         let sample = instances.iter().flatten().next().map(|instance| {
             self.instance_query(&name, &instance.cluster_name, &instance.ip, instance.port())

@@ -60,8 +60,9 @@ impl TextFile {
 
     /// Returns the indentation before `offset`, or `None` if other text precedes it in its line.
     pub(crate) fn indentation(&self, offset: usize) -> Option<&str> {
-        let start = self.text[..offset].trim_end_matches([' ', '\t']);
-        (start.is_empty() || start.ends_with('\n')).then(|| &self.text[start.len()..offset])
+        let before = self.text[..offset].trim_end_matches([' ', '\t']);
+        let starts_line = before.is_empty() || before.ends_with('\n');
+        if starts_line { Some(&self.text[before.len()..offset]) } else { None }
     }
 
     /// Applies the edits and writes the file, if there are any.
@@ -136,8 +137,8 @@ pub(crate) fn rust_files(folder: &Path) -> Vec<PathBuf> {
 }
 
 pub(crate) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
-    path.extension()
-        .is_some_and(|own| extensions.iter().any(|extension| own.eq_ignore_ascii_case(extension)))
+    let Some(actual) = path.extension() else { return false };
+    extensions.iter().any(|extension| actual.eq_ignore_ascii_case(extension))
 }
 
 pub(crate) fn current_dir() -> Result<PathBuf> {
@@ -164,8 +165,8 @@ pub(crate) fn relative(path: &Path, base: &Path) -> String {
         return path.display().to_string();
     }
     let up = base.iter().skip(shared).map(|_| "..".into());
-    let parts: Vec<_> =
-        up.chain(path.iter().skip(shared).map(|component| component.to_string_lossy())).collect();
+    let down = path.iter().skip(shared).map(|component| component.to_string_lossy());
+    let parts: Vec<_> = up.chain(down).collect();
     if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
 }
 

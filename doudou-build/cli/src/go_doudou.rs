@@ -16,17 +16,24 @@ const SWITCHES: &[&str] = &["--doc", "--handler", "--omit", "--omitempty", "-o",
 
 /// Returns the command line, with Go's `--flag=true` as `--flag` and without `--flag=false`.
 pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
-    let mut applies =
+    let mut uses_go_syntax =
         env::args_os().nth(1).is_some_and(|command| command == "svc" || command == "name");
     env::args_os().filter_map(move |word| {
-        applies &= word != "--";
-        let parts = word.to_str().and_then(|word| word.split_once('='));
-        match parts.filter(|(flag, _)| applies && SWITCHES.contains(flag)) {
-            Some((flag, "true")) => Some(flag.into()),
-            Some((_, "false")) => None,
-            _ => Some(word),
+        // The remaining words are no flags of this command.
+        if word == "--" {
+            uses_go_syntax = false;
         }
+        if uses_go_syntax { translate_switch(word) } else { Some(word) }
     })
+}
+
+/// Returns `--flag` for `--flag=true`, `None` for `--flag=false`, and any other word unchanged.
+fn translate_switch(word: OsString) -> Option<OsString> {
+    match word.to_str().and_then(|word| word.split_once('=')) {
+        Some((flag, "true")) if SWITCHES.contains(&flag) => Some(flag.into()),
+        Some((flag, "false")) if SWITCHES.contains(&flag) => None,
+        _ => Some(word),
+    }
 }
 
 /// Returns the equivalent command.
@@ -51,7 +58,9 @@ fn document_client(file: PathBuf, client: &HttpClient) -> Result<Client> {
             "run `doudou new NAME --from FILE`, and then `doudou generate -c ts` in that project",
         ));
     }
-    client.env.iter().for_each(|name| output::note(env_note(name)));
+    if let Some(name) = &client.env {
+        output::note(env_note(name));
+    }
     let out = client.pkg.clone().unwrap_or_else(|| "client".into());
     Ok(Client {
         file,
@@ -78,33 +87,48 @@ fn client_target(client: &HttpClient) -> PathBuf {
     }
 }
 
+/// Translates `svc http`, and `svc http client` without `--file`.
 fn generate(mut http: Http) -> Generate {
-    if let Some(HttpCommand::Client(client)) = http.command {
+    if let Some(HttpCommand::Client(client)) = http.command.take() {
         http.client = Some(client_target(&client));
         http.omitempty |= client.omit;
         http.env = client.env.or(http.env);
     }
-    let in_build_script = |flag: &str, call: &str| {
-        format!("{flag}: set it in build.rs: `doudou_build::configure().{call}`")
-    };
-    let notes = [
-        http.handler.then(|| "--handler: every build generates the handlers".to_owned()),
-        http.omitempty.then(|| "-o: `doudou name -o` omits fields that are `None`".to_owned()),
-        (http.case == Some(Strategy::Snake))
-            .then(|| in_build_script("--case", "case(Case::Snake)")),
-        (http.route_pattern == Some(1))
-            .then(|| in_build_script("-r", "route_style(RouteStyle::Method)")),
-        http.env.map(|name| {
-            if http.client.as_deref().is_some_and(typescript::is_target) {
-                return format!("-e: create the client with `baseUrl: process.env[{name:?}]`");
-            }
-            env_note(&name)
-        }),
-    ];
+    let notes = replacement_notes(&http);
     Generate {
-        doc: http.doc.then_some(None),
+        // `Some(None)` is `--doc` without a file name.
+        doc: if http.doc { Some(None) } else { None },
         client: http.client.map(|dir| if dir == Path::new("go") { "client".into() } else { dir }),
-        notes: notes.into_iter().flatten().collect(),
+        notes,
         ..Generate::default()
     }
+}
+
+/// Returns a note for each given flag that `doudou generate` lacks, which names its replacement.
+fn replacement_notes(http: &Http) -> Vec<String> {
+    let mut notes = Vec::new();
+    if http.handler {
+        notes.push("--handler: every build generates the handlers".to_owned());
+    }
+    if http.omitempty {
+        notes.push("-o: `doudou name -o` omits fields that are `None`".to_owned());
+    }
+    if http.case == Some(Strategy::Snake) {
+        notes.push(build_script_note("--case", "case(Case::Snake)"));
+    }
+    if http.route_pattern == Some(1) {
+        notes.push(build_script_note("-r", "route_style(RouteStyle::Method)"));
+    }
+    if let Some(name) = &http.env {
+        if http.client.as_deref().is_some_and(typescript::is_target) {
+            notes.push(format!("-e: create the client with `baseUrl: process.env[{name:?}]`"));
+        } else {
+            notes.push(env_note(name));
+        }
+    }
+    notes
+}
+
+fn build_script_note(flag: &str, call: &str) -> String {
+    format!("{flag}: set it in build.rs: `doudou_build::configure().{call}`")
 }

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Write;
+use std::io::{self, Write};
+use std::path::Path;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -41,14 +42,14 @@ pub(crate) fn are_used(workspace: &Workspace) -> bool {
 /// Whether the command provides the keys. It takes each service's name, and whether that has a key
 /// of its own. A mix is refused, because the two groups wouldn't know each other.
 pub(crate) fn are_generated<'a>(services: impl Iterator<Item = (&'a str, bool)>) -> Result<bool> {
-    let (with, without): (Vec<_>, Vec<_>) = services.partition(|(_, has_own)| *has_own);
-    match with.first().zip(without.first()) {
-        Some(((one, _), (other, _))) => {
-            Err(failure!("{one} has a {OWN_KEY} of its own, but {other} has none")
-                .help("give each service one, or remove it to get generated keys"))
-        }
-        None => Ok(with.is_empty()),
+    let (with_key, without_key): (Vec<_>, Vec<_>) = services.partition(|(_, has_key)| *has_key);
+    if let Some((one, _)) = with_key.first()
+        && let Some((other, _)) = without_key.first()
+    {
+        return Err(failure!("{one} has a {OWN_KEY} of its own, but {other} has none")
+            .help("give each service one, or remove it to get generated keys"));
     }
+    Ok(with_key.is_empty())
 }
 
 fn private_key() -> Result<String> {
@@ -56,20 +57,23 @@ fn private_key() -> Result<String> {
 }
 
 fn public_key(private: &str) -> Option<String> {
-    let pair =
-        Ed25519KeyPair::from_pkcs8_maybe_unchecked(&BASE64_STANDARD.decode(private).ok()?).ok()?;
+    let der = BASE64_STANDARD.decode(private).ok()?;
+    let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(&der).ok()?;
     Some(BASE64_STANDARD.encode([PUBLIC_START, pair.public_key().as_ref()].concat()))
 }
 
 /// Refuses an entry of [`PUBLIC_KEYS`] with which no process would start. It may be a private key,
 /// so it isn't shown.
 fn checked(package: &str, entry: &str) -> Result<String> {
-    let key = entry.split_once(':').and_then(|(_, key)| BASE64_STANDARD.decode(key.trim()).ok());
-    match key.as_ref().and_then(|key| key.strip_prefix(PUBLIC_START)).map(<[u8]>::len) {
-        Some(ED25519_PUBLIC_KEY_LEN) => Ok(entry.to_owned()),
-        _ => Err(failure!("{PUBLIC_KEYS} of {package} has an entry that is no public Ed25519 key")
-            .help("write NAME:KEY, with the middle line from `openssl pkey -pubout`")),
+    if let Some((_name, key)) = entry.split_once(':')
+        && let Ok(der) = BASE64_STANDARD.decode(key.trim())
+        && let Some(bytes) = der.strip_prefix(PUBLIC_START)
+        && bytes.len() == ED25519_PUBLIC_KEY_LEN
+    {
+        return Ok(entry.to_owned());
     }
+    Err(failure!("{PUBLIC_KEYS} of {package} has an entry that is no public Ed25519 key")
+        .help("write NAME:KEY, with the middle line from `openssl pkey -pubout`"))
 }
 
 pub(crate) fn new_ring() -> Result<String> {
@@ -78,7 +82,18 @@ pub(crate) fn new_ring() -> Result<String> {
 
 /// Drops the previous key, and adds a new next one.
 pub(crate) fn shift(ring: &str) -> Result<String> {
-    Ok(format!("{},{}", ring.split_once(',').unwrap_or_default().1, private_key()?))
+    let (_previous, current_and_next) = ring.split_once(',').unwrap_or_default();
+    Ok(format!("{current_and_next},{}", private_key()?))
+}
+
+/// Writes `ring` to `path` in `folder`, unless that file exists. Returns the ring in the file.
+fn store_if_absent(folder: &Path, path: &Path, ring: &str) -> io::Result<String> {
+    fs::create_dir_all(folder)?;
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    file.write_all(ring.as_bytes())?;
+    // An earlier file wins. Any other failure shows when it is read.
+    let _ = file.persist_noclobber(path);
+    fs::read_to_string(path)
 }
 
 impl Rings {
@@ -87,21 +102,14 @@ impl Rings {
     pub(crate) fn of_development(workspace: &Workspace) -> Result<Self> {
         let folder = workspace.target_directory.join("doudou-keys");
         let mut rings = Self::default();
-        let packages = are_used(workspace).then(|| workspace.services());
-        for Package { name, .. } in packages.into_iter().flatten() {
+        if !are_used(workspace) {
+            return Ok(rings);
+        }
+        for Package { name, .. } in workspace.services() {
             let path = folder.join(name);
-            let ring = new_ring()?;
-            let keep = || {
-                fs::create_dir_all(&folder)?;
-                let mut file = tempfile::NamedTempFile::new_in(&folder)?;
-                file.write_all(ring.as_bytes())?;
-                // An earlier file wins. Any other failure shows when it is read.
-                let _ = file.persist_noclobber(&path);
-                fs::read_to_string(&path)
-            };
-            let kept =
-                keep().context(format_args!("can't keep a key in {}", files::shown(&path)))?;
-            rings.0.insert(name.clone(), kept);
+            let ring = store_if_absent(&folder, &path, &new_ring()?)
+                .context(format_args!("can't keep a key in {}", files::shown(&path)))?;
+            rings.0.insert(name.clone(), ring);
         }
         Ok(rings)
     }
@@ -112,28 +120,31 @@ impl Rings {
         package: &str,
         listed: Option<&str>,
     ) -> Result<Vec<(String, String)>> {
-        let mut own = None;
-        let mut public = Vec::new();
+        let mut signing_key = None;
+        let mut public_keys = Vec::new();
         for (name, ring) in &self.0 {
             let damaged = || {
                 failure!("the stored keys of {name} are damaged")
                     .help("delete them to get new ones")
             };
-            let keys @ [_, current, _] = &ring.trim().split(',').collect::<Vec<_>>()[..] else {
-                return Err(damaged());
-            };
-            own = own.or((name == package).then(|| format!("{name}:{current}")));
+            let keys: Vec<_> = ring.trim().split(',').collect();
+            let [previous, current, next] = keys[..] else { return Err(damaged()) };
+            if name == package {
+                signing_key = Some(format!("{name}:{current}"));
+            }
             // A callee tries them in this order.
-            for key in keys.iter().cycle().skip(1).take(keys.len()) {
-                public.push(format!("{name}:{}", public_key(key).ok_or_else(damaged)?));
+            for key in [current, next, previous] {
+                public_keys.push(format!("{name}:{}", public_key(key).ok_or_else(damaged)?));
             }
         }
-        for entry in listed.unwrap_or_default().split(',').filter(|entry| !entry.trim().is_empty())
-        {
-            public.push(checked(package, entry.trim())?);
+
+        for entry in listed.unwrap_or_default().split(',').map(str::trim) {
+            if !entry.is_empty() {
+                public_keys.push(checked(package, entry)?);
+            }
         }
-        let both =
-            |own| vec![(OWN_KEY.to_owned(), own), (PUBLIC_KEYS.to_owned(), public.join(","))];
-        Ok(own.map(both).unwrap_or_default())
+
+        let Some(signing_key) = signing_key else { return Ok(Vec::new()) };
+        Ok(vec![(OWN_KEY.to_owned(), signing_key), (PUBLIC_KEYS.to_owned(), public_keys.join(","))])
     }
 }

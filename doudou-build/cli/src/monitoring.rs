@@ -13,15 +13,16 @@ const PANELS: &str = include_str!("../templates/monitoring/panels.txt");
 
 pub(crate) fn monitoring(Monitoring { folder, force }: &Monitoring) -> Result<Outcome> {
     let dashboard = format!("{:#}\n", dashboard());
-    let all = [(folder.join("alerts.yml"), ALERTS), (folder.join("dashboard.json"), &dashboard)];
-    for (path, text) in &all {
+    let outputs =
+        [(folder.join("alerts.yml"), ALERTS), (folder.join("dashboard.json"), &dashboard)];
+    for (path, text) in &outputs {
         let is_same = std::fs::read_to_string(path).is_ok_and(|old| old.lines().eq(text.lines()));
         if path.exists() && !is_same && !force {
             return Err(failure!("{} exists, and differs", path.display())
                 .help("name another folder to compare them, or replace it with --force"));
         }
     }
-    for (path, text) in &all {
+    for (path, text) in &outputs {
         files::write(&files::absolute(path)?, text)?;
         output::line(format_args!("wrote {}", path.display()));
     }
@@ -34,18 +35,21 @@ pub(crate) fn monitoring(Monitoring { folder, force }: &Monitoring) -> Result<Ou
 fn dashboard() -> Value {
     let source = json!({ "type": "prometheus", "uid": "${source}" });
     let lines: Vec<&str> = PANELS.lines().filter(|line| !line.is_empty()).collect();
-    let panels =
-        lines.as_chunks().0.iter().enumerate().map(|(index, [title, unit, legend, query])| {
-            json!({
-                "id": index + 1,
-                "type": "timeseries",
-                "title": title,
-                "datasource": source,
-                "gridPos": { "x": index % 3 * 8, "y": index / 3 * 8, "w": 8, "h": 8 },
-                "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
-                "targets": [{ "refId": "A", "expr": query, "legendFormat": legend }],
-            })
-        });
+    let (paragraphs, _) = lines.as_chunks::<4>();
+    let mut panels = Vec::new();
+    for (index, [title, unit, legend, query]) in paragraphs.iter().enumerate() {
+        let column = index % 3;
+        let row = index / 3;
+        panels.push(json!({
+            "id": index + 1,
+            "type": "timeseries",
+            "title": title,
+            "datasource": source,
+            "gridPos": { "x": column * 8, "y": row * 8, "w": 8, "h": 8 },
+            "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
+            "targets": [{ "refId": "A", "expr": query, "legendFormat": legend }],
+        }));
+    }
     json!({
         "uid": "doudou",
         "title": "doudou services",
@@ -61,6 +65,6 @@ fn dashboard() -> Value {
                 "multi": true, "includeAll": true, "current": { "text": "All", "value": "$__all" },
             },
         ] },
-        "panels": panels.collect::<Value>(),
+        "panels": panels,
     })
 }

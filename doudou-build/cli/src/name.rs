@@ -18,10 +18,22 @@ use crate::output;
 struct Editor<'a> {
     arguments: &'a Name,
     file: TextFile,
+    /// The number of fields that get a new name.
     named: usize,
+    /// The number of fields that get `skip_serializing_if`.
     omitted: usize,
+    /// The number of fields that keep another name, because `--overwrite` isn't given.
     kept: usize,
+    /// The structs that are skipped because they derive neither of serde's traits.
     without_derive: Vec<String>,
+}
+
+/// The `rename_all` of a struct, compared with the requested strategy.
+#[derive(Clone, Copy, PartialEq)]
+enum RenameAll {
+    Absent,
+    Same,
+    Different,
 }
 
 pub(crate) fn name(arguments: &Name) -> Result<Outcome> {
@@ -70,11 +82,10 @@ impl Editor<'_> {
     fn item(&mut self, item: &Item) -> Result<()> {
         match item {
             Item::Struct(item) => self.structure(item),
-            Item::Mod(module) => module
-                .content
-                .iter()
-                .flat_map(|(_, items)| items)
-                .try_for_each(|item| self.item(item)),
+            Item::Mod(module) => {
+                let Some((_, items)) = &module.content else { return Ok(()) };
+                items.iter().try_for_each(|item| self.item(item))
+            }
             Item::Fn(function) => self.block(&function.block),
             Item::Impl(block) => block.items.iter().try_for_each(|item| match item {
                 ImplItem::Fn(function) => self.block(&function.block),
@@ -106,9 +117,13 @@ impl Editor<'_> {
             Strategy::LowerCamel => "camelCase",
             Strategy::Snake => "snake_case",
         };
-        let rename_all = find(&container, &["rename_all"]);
-        let other_rule =
-            rename_all.is_some_and(|option| self.overwrite(option, "rename_all", rule));
+        let rename_all = match find(&container, &["rename_all"]) {
+            Some(option) => {
+                let differs = self.overwrite(option, "rename_all", rule);
+                if differs { RenameAll::Different } else { RenameAll::Same }
+            }
+            None => RenameAll::Absent,
+        };
 
         // An omitted field would be read back from the struct's own default, which may be `Some`.
         let custom_default = find(&container, &["default"]).is_some_and(|option| {
@@ -117,24 +132,14 @@ impl Editor<'_> {
 
         let mut taken = HashMap::new();
         for field in &item.fields {
+            let Some(ident) = &field.ident else { continue };
             let existing = attributes::arguments(&field.attrs, "serde");
-            let (Some(ident), None) = (&field.ident, find(&existing, &["skip", "flatten"])) else {
+            if find(&existing, &["skip", "flatten"]).is_some() {
                 continue;
-            };
-            let wanted = self.wire_name(ident);
-            let mut added = Vec::new();
-            let rename = find(&existing, &["rename"]);
-            let differs =
-                rename.map_or(other_rule, |option| self.overwrite(option, "rename", &wanted));
-            if rename.or(rename_all).is_none() && ident.unraw() != wanted {
-                added.push(format!("rename = {wanted:?}"));
             }
-            let kept = differs && !self.arguments.overwrite;
-            self.kept += usize::from(kept);
-            self.named += usize::from(differs && !kept) + added.len();
 
-            if let Some(name) =
-                if kept { rename.and_then(attributes::string) } else { Some(wanted) }
+            let mut added = Vec::new();
+            if let Some(name) = self.name_field(ident, &existing, rename_all, &mut added)
                 && let Some(other) = taken.insert(name.clone(), ident)
             {
                 let file = files::shown(&self.file.path);
@@ -150,6 +155,36 @@ impl Editor<'_> {
             self.add_attribute(field, &added);
         }
         Ok(())
+    }
+
+    /// Plans the name of a field, and adds a `rename` to `added` if it needs one. Returns the name
+    /// that it will have on the wire, or `None` if it keeps one that no `rename = "…"` states.
+    fn name_field(
+        &mut self,
+        ident: &Ident,
+        existing: &[Meta],
+        rename_all: RenameAll,
+        added: &mut Vec<String>,
+    ) -> Option<String> {
+        let wanted = self.wire_name(ident);
+        let rename = find(existing, &["rename"]);
+        let has_other_name = match rename {
+            Some(option) => self.overwrite(option, "rename", &wanted),
+            None => rename_all == RenameAll::Different,
+        };
+        if has_other_name && !self.arguments.overwrite {
+            self.kept += 1;
+            return rename.and_then(attributes::string);
+        }
+
+        if has_other_name {
+            // `overwrite` has replaced the `rename` or the `rename_all`.
+            self.named += 1;
+        } else if rename.is_none() && rename_all == RenameAll::Absent && ident.unraw() != wanted {
+            added.push(format!("rename = {wanted:?}"));
+            self.named += 1;
+        }
+        Some(wanted)
     }
 
     fn wire_name(&self, ident: &Ident) -> String {
@@ -172,6 +207,7 @@ impl Editor<'_> {
         differs
     }
 
+    /// Adds the arguments that `--omitempty` needs for an `Option` field to `added`.
     fn omit_none(&mut self, field: &Field, existing: &[Meta], added: &mut Vec<String>) {
         let has = |names| find(existing, names).is_some();
         let optional =
@@ -200,10 +236,10 @@ impl Editor<'_> {
             visibility => visibility.span(),
         };
         let start = start.byte_range().start;
-        let space = self
-            .file
-            .indentation(start)
-            .map_or(" ".to_owned(), |indentation| format!("\n{indentation}"));
+        let space = match self.file.indentation(start) {
+            Some(indentation) => format!("\n{indentation}"),
+            None => " ".to_owned(),
+        };
         self.file.insert(start, &format!("#[serde({})]{space}", arguments.join(", ")));
     }
 }

@@ -61,50 +61,59 @@ impl Origin {
     /// Returns the source for a new project. If this command was installed from a checkout of a
     /// published commit, that is the commit, which other machines can fetch too.
     pub(crate) fn for_projects() -> Result<Self> {
-        Self::installed().and_then(|origin| origin.published()).map_or_else(Self::of_command, Ok)
+        match Self::installed().and_then(|origin| origin.published()) {
+            Some(published) => Ok(published),
+            None => Self::of_command(),
+        }
     }
 
     /// Returns the remote and the commit of a checkout, if a remote branch has exactly its files.
     pub(crate) fn published(&self) -> Option<Self> {
         let Self::Path(root) = self else { return None };
-        let git = |arguments: &[&str]| {
-            tools::capture(Command::new("git").args(arguments).current_dir(root)).ok()
-        };
-        let changes = git(&["status", "--porcelain", "--untracked-files=no"])?;
-        if !git(&["rev-parse", "--show-prefix"])?.is_empty() || !changes.is_empty() {
+        let changes = git(root, &["status", "--porcelain", "--untracked-files=no"])?;
+        let is_repository_root = git(root, &["rev-parse", "--show-prefix"])?.is_empty();
+        if !is_repository_root || !changes.is_empty() {
             return None;
         }
-        let remotes = git(&["remote"])?;
+
+        let remotes = git(root, &["remote"])?;
         let mut remotes: Vec<_> = remotes.lines().collect();
+        // Try `origin` first.
         remotes.sort_by_key(|name| *name != "origin");
-        let url = remotes.into_iter().find_map(|name| {
-            let branches =
-                git(&["for-each-ref", "--contains=HEAD", &format!("refs/remotes/{name}")])?;
-            let url = git(&["config", &format!("remote.{name}.url")])?;
-            shared_url(&url).filter(|_| !branches.is_empty())
-        })?;
-        Some(Self::Git { url, reference: Some(("rev".into(), git(&["rev-parse", "HEAD"])?)) })
+        let url = remotes.into_iter().find_map(|remote| url_if_pushed(root, remote))?;
+        let commit = git(root, &["rev-parse", "HEAD"])?;
+        Some(Self::Git { url, reference: Some(("rev".into(), commit)) })
     }
 
     /// Whether two sources have the same code. One commit may have several URLs and checkouts.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
-        let commit = |origin: &Self| match origin.published().as_ref().unwrap_or(origin) {
+        if self == other {
+            return true;
+        }
+        let (Some(one), Some(other)) = (self.commit(), other.commit()) else { return false };
+        // Either hash may be abbreviated.
+        one.starts_with(&other) || other.starts_with(&one)
+    }
+
+    /// Returns the commit of a git dependency with a `rev`, or of a published checkout.
+    fn commit(&self) -> Option<String> {
+        let published = self.published();
+        match published.as_ref().unwrap_or(self) {
             Self::Git { reference: Some((key, commit)), .. } if key == "rev" => {
                 Some(commit.clone())
             }
             _ => None,
-        };
-        self == other
-            || commit(self)
-                .zip(commit(other))
-                .is_some_and(|(one, other)| one.starts_with(&other) || other.starts_with(&one))
+        }
     }
 
+    /// Reads the source of this program from cargo's installation record.
     fn installed() -> Option<Self> {
         let record = env::current_exe().ok()?.parent()?.parent()?.join(".crates2.json");
         let record: Value = serde_json::from_slice(&fs::read(record).ok()?).ok()?;
+        // A key has the form `NAME VERSION (SOURCE_ID)`.
         let key = record["installs"].as_object()?.keys().find(|key| key.starts_with("doudou "))?;
-        Self::of_source_id(key.split_once('(')?.1.strip_suffix(')')?)
+        let (_, source_id) = key.split_once('(')?;
+        Self::of_source_id(source_id.strip_suffix(')')?)
     }
 
     /// Parses a source id of cargo, such as `git+URL?rev=abc#abcdef`.
@@ -114,10 +123,13 @@ impl Origin {
         match kind {
             "path" => Self::above(&url.to_file_path().ok()?),
             "git" => {
-                let named =
-                    url.query_pairs().into_owned().find(|pair| GIT_REFERENCES.contains(&&*pair.0));
-                let reference =
-                    url.fragment().map(|commit| ("rev".into(), commit.into())).or(named);
+                let reference = match url.fragment() {
+                    Some(commit) => Some(("rev".to_owned(), commit.to_owned())),
+                    None => url
+                        .query_pairs()
+                        .into_owned()
+                        .find(|(key, _)| GIT_REFERENCES.contains(&key.as_str())),
+                };
                 url.set_query(None);
                 url.set_fragment(None);
                 Some(Self::Git { url: url.into(), reference })
@@ -151,16 +163,21 @@ impl Origin {
         let pair = |key: &str, value: &str| format!("{key} = {}", quoted(value));
         match self {
             Self::Path(root) => {
-                let folder =
-                    CRATES.iter().find(|known| known.0 == name).map_or(name, |known| known.1);
+                let folder = match CRATES.iter().find(|(known, _)| *known == name) {
+                    Some((_, folder)) => *folder,
+                    None => name,
+                };
                 // The build of an image reads the same manifest on Linux.
                 let path =
                     portable_path(&root.join(folder).to_string_lossy(), &project.to_string_lossy());
                 vec![pair("path", &path)]
             }
             Self::Git { url, reference } => {
-                let reference = reference.iter().map(|(key, value)| pair(key, value));
-                [pair("git", url)].into_iter().chain(reference).collect()
+                let mut keys = vec![pair("git", url)];
+                if let Some((key, value)) = reference {
+                    keys.push(pair(key, value));
+                }
+                keys
             }
             Self::Registry => vec![pair("version", env!("CARGO_PKG_VERSION"))],
         }
@@ -174,9 +191,10 @@ impl Origin {
                 format!("--path {} --profile tool", tools::shell_word(&folder.to_string_lossy()))
             }
             Self::Git { url, reference } => {
-                let option =
-                    |(key, value): &(_, String)| format!(" --{key} {}", tools::shell_word(value));
-                let reference = reference.as_ref().map(option).unwrap_or_default();
+                let reference = match reference {
+                    Some((key, value)) => format!(" --{key} {}", tools::shell_word(value)),
+                    None => String::new(),
+                };
                 format!("--git {}{reference} doudou --profile tool", tools::shell_word(url))
             }
             // A packed crate has none of the workspace's profiles.
@@ -201,10 +219,25 @@ impl fmt::Display for Origin {
     }
 }
 
+/// Returns the output of git in the folder `root`, or `None` if it fails.
+fn git(root: &Path, arguments: &[&str]) -> Option<String> {
+    tools::capture(Command::new("git").args(arguments).current_dir(root)).ok()
+}
+
+/// Returns the [`shared_url`] of a remote, if one of its branches contains the checkout's `HEAD`.
+fn url_if_pushed(root: &Path, remote: &str) -> Option<String> {
+    let branches =
+        git(root, &["for-each-ref", "--contains=HEAD", &format!("refs/remotes/{remote}")])?;
+    let url = git(root, &["config", &format!("remote.{remote}.url")])?;
+    if branches.is_empty() { None } else { shared_url(&url) }
+}
+
 /// Converts git's `user@host:path` to a URL, which is the only form that cargo accepts.
 fn ssh_url(text: &str) -> Option<String> {
-    let (host, path) =
-        text.split_once(':').filter(|parts| parts.0.contains('@') && !parts.0.contains('/'))?;
+    let (host, path) = text.split_once(':')?;
+    if !host.contains('@') || host.contains('/') {
+        return None;
+    }
     Some(format!("ssh://{host}/{}", path.trim_start_matches('/')))
 }
 

@@ -16,10 +16,17 @@ use crate::{files, output, port};
 
 /// The responses of all services that were asked.
 pub(crate) struct Answers {
-    /// The base URL and the JSON of at least one service.
-    pub(crate) found: Vec<(String, Value)>,
+    /// The pages of the services that answered. There is at least one.
+    pub(crate) pages: Vec<Page>,
     /// The name and the error of each other service.
     pub(crate) failures: Vec<(String, Failure)>,
+}
+
+/// The response of one service.
+pub(crate) struct Page {
+    /// The service's base URL, without a slash at its end.
+    pub(crate) base_url: String,
+    pub(crate) json: Value,
 }
 
 /// Reads a page of each service. It fails if none answers. `needs` is the advice for a 404.
@@ -32,7 +39,7 @@ pub(crate) fn read(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.context("can't start a client")?;
     let _entered = runtime.enter();
-    let mut answers = Answers { found: Vec::new(), failures: Vec::new() };
+    let mut answers = Answers { pages: Vec::new(), failures: Vec::new() };
     for (name, client) in clients(pages.url.as_deref())? {
         let mut request = client.request(Method::GET).literal(path);
         for (name, value) in query {
@@ -42,7 +49,7 @@ pub(crate) fn read(
         }
         let base = client.base_url().to_string().trim_end_matches('/').to_owned();
         match runtime.block_on(request.send::<Value, doudou_rt::Error>()) {
-            Ok(json) => answers.found.push((base, json)),
+            Ok(json) => answers.pages.push(Page { base_url: base, json }),
             Err(error) => {
                 let failure = failure!("can't read {base}{path}: {}", OneLine(&error));
                 let problem = error.body().and_then(|body| serde_json::from_slice(body).ok());
@@ -61,7 +68,8 @@ pub(crate) fn read(
             }
         }
     }
-    if answers.found.is_empty()
+    // If no service answered, the last failure is returned, and the others are printed before it.
+    if answers.pages.is_empty()
         && let Some((_, last)) = answers.failures.pop()
     {
         answers.failures.iter().for_each(|(_, failure)| output::failure(failure));
@@ -80,22 +88,22 @@ fn clients(url: Option<&str>) -> Result<Vec<(String, Client)>> {
         let url = url.trim_end_matches('/').trim_end_matches("/go-doudou");
         return Ok(vec![(String::new(), client(&format!("{scheme}{url}"), &user, &password)?)]);
     }
-    let own = Config::from_env().context("can't read the settings")?;
+    let config = Config::from_env().context("can't read the settings")?;
     let names_a_port = ["GDD_PORT", "GDD_MANAGE_PORT"]
         .into_iter()
         .any(|name| doudou_rt::config::var(name).is_some());
     let workspace = if names_a_port { None } else { Workspace::load().ok() };
     let mut services: Vec<&Package> = workspace.iter().flat_map(Workspace::services).collect();
+
+    // In the folder of a service, only that one is asked. Of nested folders, the innermost counts.
     let current = files::current_dir()?;
-    if let Some(around) = services
-        .iter()
-        .filter(|package| current.starts_with(package.folder()))
-        .max_by_key(|package| package.folder())
-    {
-        services = vec![*around];
+    let enclosing = services.iter().filter(|package| current.starts_with(package.folder()));
+    if let Some(&innermost) = enclosing.max_by_key(|package| package.folder()) {
+        services = vec![innermost];
     }
+
     if services.is_empty() {
-        return Ok(vec![(String::new(), configured(&own)?)]);
+        return Ok(vec![(String::new(), configured(&config)?)]);
     }
     services
         .iter()
@@ -103,6 +111,7 @@ fn clients(url: Option<&str>) -> Result<Vec<(String, Client)>> {
         .collect()
 }
 
+/// Returns a client for the management pages of a service with these settings.
 fn configured(config: &Config) -> Result<Client> {
     let host = port::specific_host(&config.host).unwrap_or_else(|| "localhost".to_owned());
     let port = config.manage_port.unwrap_or(config.port);
@@ -119,21 +128,22 @@ impl Answers {
     /// Joins a list of all answers. Members of one cluster return the same items, so an item is
     /// left out if an earlier answer has one with equal `keys`, or without keys an equal one.
     pub(crate) fn joined(&self, list: &str, keys: &[&str]) -> Vec<Value> {
-        let mut all: Vec<Value> = Vec::new();
-        for (_, json) in &self.found {
-            let earlier = all.len();
-            for item in items(&json[list]) {
-                let is_same = |old: &Value| match keys {
-                    [] => old == item,
-                    _ => keys.iter().all(|key| old[key] == item[key]),
-                };
-                if !all[..earlier].iter().any(is_same) {
-                    all.push(item.clone());
+        let mut joined: Vec<Value> = Vec::new();
+        for page in &self.pages {
+            let earlier = joined.len();
+            for item in items(&page.json[list]) {
+                if !joined[..earlier].iter().any(|other| is_same_item(other, item, keys)) {
+                    joined.push(item.clone());
                 }
             }
         }
-        all
+        joined
     }
+}
+
+/// Whether two items have equal values for all `keys`, or without keys are equal as a whole.
+fn is_same_item(one: &Value, other: &Value, keys: &[&str]) -> bool {
+    if keys.is_empty() { one == other } else { keys.iter().all(|key| one[key] == other[key]) }
 }
 
 pub(crate) fn items(list: &Value) -> &[Value] {

@@ -3,18 +3,20 @@
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
+use std::path::Path;
 
 use crate::outcome::{Result, failure};
 
 /// Listens as the runtime does: an empty host means all interfaces.
 pub(crate) fn listen(host: &str, port: u16) -> Result<TcpListener> {
     let listener = match host {
-        "" => {
-            TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)).or_else(|error| match error.kind() {
-                ErrorKind::AddrInUse => Err(error),
-                _ => TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)),
-            })
-        }
+        "" => match TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)) {
+            // IPv6 may be unavailable.
+            Err(error) if error.kind() != ErrorKind::AddrInUse => {
+                TcpListener::bind((Ipv4Addr::UNSPECIFIED, port))
+            }
+            result => result,
+        },
         host => TcpListener::bind((host.trim_matches(['[', ']']), port)),
     };
     listener.map_err(|error| match error.kind() {
@@ -31,25 +33,39 @@ pub(crate) fn listen(host: &str, port: u16) -> Result<TcpListener> {
 
 /// Names the process that listens on a port. Works on Linux, for processes of the same user.
 fn owner(port: u16) -> Option<String> {
-    const LISTENING: &str = "0A";
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
-    let socket =
-        tables.iter().flatten().flat_map(|table| table.lines()).find_map(|line| {
-            match line.split_whitespace().collect::<Vec<_>>()[..] {
-                [_, local, _, LISTENING, _, _, _, _, _, inode, ..] => {
-                    local.ends_with(&format!(":{port:04X}")).then(|| format!("socket:[{inode}]"))
-                }
-                _ => None,
-            }
-        })?;
+    let socket = listening_socket(port)?;
     fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
         let id: u32 = process.file_name().to_str()?.parse().ok()?;
-        let mut open = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        open.find(|file| {
-            fs::read_link(file.path()).is_ok_and(|target| target.as_os_str() == &*socket)
-        })?;
+        if !has_open(&process.path(), &socket) {
+            return None;
+        }
         let name = fs::read_to_string(process.path().join("comm")).ok()?;
         Some(format!("`{}` (process {id})", name.trim()))
+    })
+}
+
+/// Returns the socket that listens on a port, as the links in `/proc/ID/fd` name it.
+fn listening_socket(port: u16) -> Option<String> {
+    /// The TCP state `LISTEN` in the kernel's tables.
+    const LISTENING: &str = "0A";
+
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
+    for line in tables.iter().flatten().flat_map(|table| table.lines()) {
+        let columns: Vec<_> = line.split_whitespace().collect();
+        if let [_, local_address, _, LISTENING, _, _, _, _, _, inode, ..] = columns[..]
+            && local_address.ends_with(&format!(":{port:04X}"))
+        {
+            return Some(format!("socket:[{inode}]"));
+        }
+    }
+    None
+}
+
+/// Whether a process has a descriptor of `socket`. `process` is its folder in `/proc`.
+fn has_open(process: &Path, socket: &str) -> bool {
+    let Ok(descriptors) = fs::read_dir(process.join("fd")) else { return false };
+    descriptors.flatten().any(|descriptor| {
+        fs::read_link(descriptor.path()).is_ok_and(|target| target.as_os_str() == socket)
     })
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use toml_edit::{Item, Value};
+use toml_edit::{Item, Key, Table, Value};
 
 use crate::arguments;
 use crate::files::{self, TextFile};
@@ -29,7 +29,9 @@ pub(crate) fn source(arguments: &arguments::SourceArguments) -> Result<Outcome> 
     for path in paths {
         let mut file = TextFile::read(&path)?;
         rewrite(&mut file, &origin)?;
-        manifests.extend((file.edited() != file.text).then_some(file));
+        if file.edited() != file.text {
+            manifests.push(file);
+        }
     }
     if manifests.is_empty() {
         output::line("No manifest changed");
@@ -46,7 +48,9 @@ pub(crate) fn source(arguments: &arguments::SourceArguments) -> Result<Outcome> 
              folder for a new one",
         );
     }
-    CrateSource::local_warning(&origin).iter().for_each(output::warning);
+    if let Some(warning) = CrateSource::local_warning(&origin) {
+        output::warning(warning);
+    }
     Ok(Outcome::Done)
 }
 
@@ -60,46 +64,65 @@ fn rewrite(file: &mut TextFile, origin: &Origin) -> Result<()> {
     for table in manifest::tables(&document, &kinds).into_iter().chain(shared) {
         for (key, entry) in table.iter().filter(|(_, entry)| !manifest::is_inherited(entry)) {
             let name = entry.get("package").and_then(Item::as_str).unwrap_or(key);
-            if CRATES.iter().any(|known| known.0 == name) {
+            if CRATES.iter().any(|(known, _)| *known == name) {
                 let keys = origin.keys(name, &file.path);
                 replace_source(file, entry, &keys);
             }
         }
     }
-    toml_edit::Document::parse(file.edited()).map(drop).map_err(|_| {
-        failure!("can't change the dependencies in {}", files::shown(&file.path))
-            .help("write each doudou crate on a line of its own, as `NAME = { … }`")
-    })
+
+    // The edits only replace text, so an unusual layout can become invalid TOML.
+    if toml_edit::Document::parse(file.edited()).is_err() {
+        return Err(failure!("can't change the dependencies in {}", files::shown(&file.path))
+            .help("write each doudou crate on a line of its own, as `NAME = { … }`"));
+    }
+    Ok(())
 }
 
 /// Replaces the keys that locate a dependency, and keeps its other keys.
 fn replace_source(file: &mut TextFile, entry: &Item, keys: &[String]) {
-    let locates = |key: &str| {
-        ["path", "git", "version", "registry"].contains(&key) || GIT_REFERENCES.contains(&key)
-    };
     match entry {
-        Item::Value(value) => {
-            let others =
-                value.as_inline_table().into_iter().flatten().filter(|entry| !locates(entry.0));
-            let written = |value: &Value| value.span().map_or("", |span| &file.text[span]);
-            let others = others.map(|(key, value)| format!("{key} = {}", written(value)));
-            let all = output::list(keys.iter().cloned().chain(others)).replace("\r\n", "\n");
-            value.span().into_iter().for_each(|span| file.replace(span, &format!("{{ {all} }}")));
-        }
-        // Each key has its own line, below a header or as `NAME.key = …`.
-        Item::Table(table) => {
-            let mut keys = keys;
-            for (key, value) in table.iter().filter(|(key, _)| locates(key)) {
-                let spans = table.key(key).and_then(toml_edit::Key::span).zip(value.span());
-                let Some((key, value)) = spans else { continue };
-                let line = file.text[..key.start].rfind('\n').map_or(0, |end| end + 1);
-                let prefix = &file.text[line..key.start];
-                let lines: String = keys.iter().map(|key| format!("{prefix}{key}\n")).collect();
-                let rest = file.text[value.end..].split_inclusive('\n').next().unwrap_or_default();
-                file.replace(line..value.end + rest.len(), &lines);
-                keys = &[];
-            }
-        }
+        Item::Value(value) => replace_in_value(file, value, keys),
+        Item::Table(table) => replace_in_table(file, table, keys),
         _ => {}
     }
+}
+
+/// Rewrites a dependency that is a version or an inline table, as an inline table.
+fn replace_in_value(file: &mut TextFile, dependency: &Value, keys: &[String]) {
+    let Some(span) = dependency.span() else { return };
+    let mut pairs = keys.to_vec();
+    for (key, value) in dependency.as_inline_table().into_iter().flatten() {
+        if !is_source_key(key) {
+            let written = value.span().map_or("", |span| &file.text[span]);
+            pairs.push(format!("{key} = {written}"));
+        }
+    }
+    // `TextFile::replace` adds the carriage returns again.
+    let pairs = pairs.join(", ").replace("\r\n", "\n");
+    file.replace(span, &format!("{{ {pairs} }}"));
+}
+
+/// Rewrites a dependency in which each key has its own line, below a header or as `NAME.key = …`.
+/// The new keys replace the line of the first old one, and the lines of the others are removed.
+fn replace_in_table(file: &mut TextFile, dependency: &Table, keys: &[String]) {
+    let mut unwritten = keys;
+    for (key, value) in dependency.iter().filter(|(key, _)| is_source_key(key)) {
+        let Some(key_span) = dependency.key(key).and_then(Key::span) else { continue };
+        let Some(value_span) = value.span() else { continue };
+        let line_start = file.text[..key_span.start].rfind('\n').map_or(0, |end| end + 1);
+        let rest = file.text[value_span.end..].split_inclusive('\n').next().unwrap_or_default();
+        let line_end = value_span.end + rest.len();
+
+        // The prefix is the indentation, and the `NAME.` of a dotted key.
+        let prefix = &file.text[line_start..key_span.start];
+        let lines: String = unwritten.iter().map(|key| format!("{prefix}{key}\n")).collect();
+        file.replace(line_start..line_end, &lines);
+        unwritten = &[];
+    }
+}
+
+/// Whether a key of a dependency says where the crate comes from.
+fn is_source_key(key: &str) -> bool {
+    ["path", "git", "version", "registry"].contains(&key) || GIT_REFERENCES.contains(&key)
 }

@@ -7,7 +7,9 @@ macro_rules! template {
             const TEXT: &str =
                 include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/templates/", $name));
             const KEPT: &([u8; TEXT.len()], usize) = &$crate::template::without_returns(TEXT);
-            match str::from_utf8(KEPT.0.split_at(KEPT.1).0) {
+            let (buffer, length) = KEPT;
+            let (bytes, _unused) = buffer.split_at(*length);
+            match str::from_utf8(bytes) {
                 Ok(text) => text,
                 Err(_) => TEXT,
             }
@@ -22,8 +24,10 @@ pub(crate) const fn without_returns<const N: usize>(text: &str) -> ([u8; N], usi
     let mut count = 0;
     let mut rest = text.as_bytes();
     while let [byte, after @ ..] = rest {
-        kept[count] = *byte;
-        count += (*byte != b'\r') as usize;
+        if *byte != b'\r' {
+            kept[count] = *byte;
+            count += 1;
+        }
         rest = after;
     }
     (kept, count)
@@ -34,14 +38,24 @@ pub(crate) fn fill(template: &str, values: &[(&str, &str)]) -> String {
     let mut text = String::new();
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('@') {
-        let replaced = |(key, value): &(&str, &str)| {
-            Some(((*value).to_owned(), after.strip_prefix(key)?.strip_prefix('@')?))
-        };
-        let (value, after) = values.iter().find_map(replaced).unwrap_or(("@".to_owned(), after));
-        text.extend([before, &value]);
-        rest = after;
+        text += before;
+        if let Some((value, after_key)) = leading_key(after, values) {
+            text += value;
+            rest = after_key;
+        } else {
+            text.push('@');
+            rest = after;
+        }
     }
     text + rest
+}
+
+/// If `text` starts with `key@` for one of the keys, returns its value and the text after that.
+fn leading_key<'a>(text: &'a str, values: &[(&str, &'a str)]) -> Option<(&'a str, &'a str)> {
+    values.iter().find_map(|&(key, value)| {
+        let rest = text.strip_prefix(key)?.strip_prefix('@')?;
+        Some((value, rest))
+    })
 }
 
 /// Returns a string literal that is valid in JSON, TOML and YAML.

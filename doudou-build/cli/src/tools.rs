@@ -88,19 +88,25 @@ pub(crate) fn shell_word(word: &str) -> String {
 /// Formats the edited text, if rustfmt is installed and wouldn't change the original.
 pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
     let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
-    // From standard input, rustfmt doesn't follow `mod` items into other files.
-    let rustfmt = |text: &str| {
-        let mut input: File = tempfile::tempfile().ok()?;
-        input.write_all(text.as_bytes()).and_then(|()| input.rewind()).ok()?;
-        let mut command = Command::new("rustfmt");
-        let output =
-            command.args(["--edition", edition]).current_dir(&folder).stdin(input).output();
-        String::from_utf8(output.ok().filter(|output| output.status.success())?.stdout).ok()
-    };
-    if rustfmt(&file.text).as_ref() == Some(&file.text)
-        && let Some(text) = rustfmt(&file.edited())
-    {
+    let was_formatted = rustfmt(&file.text, edition, &folder).as_ref() == Some(&file.text);
+    if was_formatted && let Some(text) = rustfmt(&file.edited(), edition, &folder) {
         file.set(&text);
     }
     file
+}
+
+/// Formats a text with rustfmt, run in `folder`. Returns `None` if that fails.
+fn rustfmt(text: &str, edition: &str, folder: &Path) -> Option<String> {
+    // From standard input, rustfmt doesn't follow `mod` items into other files.
+    let mut input: File = tempfile::tempfile().ok()?;
+    input.write_all(text.as_bytes()).ok()?;
+    input.rewind().ok()?;
+
+    let mut command = Command::new("rustfmt");
+    command.args(["--edition", edition]).current_dir(folder).stdin(input);
+    let output = command.output().ok()?;
+    if !output.status.success() {
+        return None;
+    }
+    String::from_utf8(output.stdout).ok()
 }

@@ -56,9 +56,12 @@ pub(crate) struct Choice {
 
 impl Choice {
     pub(crate) fn of_live(text: &str) -> Result<Self, &'static str> {
-        let is_live =
-            |choice: &Self| matches!(choice.value, Some(Mark::Null | Mark::Number(0 | 1)));
-        text.parse().ok().filter(is_live).ok_or("write COLUMN=0, COLUMN=1 or COLUMN=null")
+        match text.parse::<Self>() {
+            Ok(choice) if matches!(choice.value, Some(Mark::Null | Mark::Number(0 | 1))) => {
+                Ok(choice)
+            }
+            _ => Err("write COLUMN=0, COLUMN=1 or COLUMN=null"),
+        }
     }
 }
 
@@ -71,10 +74,10 @@ impl FromStr for Choice {
             Some((place, value)) => (place.trim(), Some(value.trim_matches([' ', '"']).parse()?)),
             None => (text, None),
         };
-        let (table, column) =
-            place.rsplit_once('.').map_or((None, place), |parts| (Some(parts.0), parts.1));
-        let table = table.map(str::to_owned);
-        let column = column.to_owned();
-        Ok(Self { table, column, value, text: text.to_owned() })
+        let (table, column) = match place.rsplit_once('.') {
+            Some((table, column)) => (Some(table.to_owned()), column),
+            None => (None, place),
+        };
+        Ok(Self { table, column: column.to_owned(), value, text: text.to_owned() })
     }
 }

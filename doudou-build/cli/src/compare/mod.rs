@@ -144,8 +144,9 @@ impl Run {
             && request.is_read()
             && let Ok(again) = self.old.send(request).await
         {
-            let own = Noise::new(difference::find(request, [&old, &again], &self.ignored));
-            (noise, differences) = differences.into_iter().partition(|found| own.explains(found));
+            let old_noise = Noise::new(difference::find(request, [&old, &again], &self.ignored));
+            (noise, differences) =
+                differences.into_iter().partition(|difference| old_noise.explains(difference));
         }
         let proof = if [401, 403].contains(&old.status.as_u16()) {
             Proof::Refused

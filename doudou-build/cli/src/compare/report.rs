@@ -23,8 +23,8 @@ impl Private {
             // A write that stores something else shows only in the answer of another route.
             let is_suspect = tally.has_findings() && !["GET", "HEAD"].contains(&&*route.method);
             match tally.routes.get(&route) {
-                Some(own) if own.different > 0 => {}
-                Some(own) if own.has_proof && !is_suspect => private.ready.push(route),
+                Some(result) if result.different > 0 => {}
+                Some(result) if result.has_proof && !is_suspect => private.ready.push(route),
                 _ => private.unproven.push(route),
             }
         }
@@ -33,21 +33,22 @@ impl Private {
 }
 
 pub(super) fn print_text(tally: &Tally, routes: &Routes) {
-    for (route, own) in tally.routes.iter().filter(|(_, own)| own.different > 0) {
-        let requests = output::count(own.compared, "request");
-        output::bold(format_args!("{}: {} of {requests} different", name(route), own.different));
-        for (field, finding) in &own.differences {
+    for (route, result) in tally.routes.iter().filter(|(_, result)| result.different > 0) {
+        let requests = output::count(result.compared, "request");
+        output::bold(format_args!("{}: {} of {requests} different", name(route), result.different));
+        for (field, finding) in &result.differences {
             print_finding(field, finding);
         }
         output::line("");
     }
 
-    let noisy: Vec<_> = tally.routes.iter().filter(|(_, own)| !own.noise.is_empty()).collect();
+    let noisy: Vec<_> =
+        tally.routes.iter().filter(|(_, result)| !result.noise.is_empty()).collect();
     if !noisy.is_empty() {
         output::bold("Noise, which also differs between two answers of the old service:");
-        for (route, own) in noisy {
+        for (route, result) in noisy {
             output::line(format_args!("{}:", name(route)));
-            own.noise.iter().for_each(|(field, finding)| print_finding(field, finding));
+            result.noise.iter().for_each(|(field, finding)| print_finding(field, finding));
         }
         output::line("");
     }
@@ -85,13 +86,13 @@ pub(super) fn print_json(tally: &Tally, routes: &Routes) {
         omitted.insert(reason.key().to_owned(), json!(count));
     }
     let mut by_route = Vec::new();
-    for (route, own) in &tally.routes {
+    for (route, result) in &tally.routes {
         by_route.push(json!({
             "route": name(route),
-            "compared": own.compared,
-            "different": own.different,
-            "differences": findings_json(&own.differences),
-            "noise": findings_json(&own.noise),
+            "compared": result.compared,
+            "different": result.different,
+            "differences": findings_json(&result.differences),
+            "noise": findings_json(&result.noise),
         }));
     }
     let mut report = json!({

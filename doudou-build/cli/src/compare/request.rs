@@ -65,18 +65,7 @@ pub(super) struct Request {
 impl Request {
     /// Creates a request without headers. The scheme and the host of `url` are dropped.
     pub(super) fn new(method: &str, url: &[u8]) -> Result<Self, Omission> {
-        let url = percent_encode(url, UNSAFE).to_string();
-        let url = url.split('#').next().unwrap_or_default();
-        let rest = match url.split_once("://").filter(|(scheme, _)| !scheme.contains(['/', '?'])) {
-            Some((scheme, rest)) if ["http", "https"].contains(&&*scheme.to_lowercase()) => rest,
-            Some(_) => return Err(Omission::OtherProtocol),
-            None => url,
-        };
-        let target = match rest.find(['/', '?']).map(|start| &rest[start..]) {
-            Some(path) if path.starts_with('/') => path.to_owned(),
-            query => format!("/{}", query.unwrap_or_default()),
-        };
-
+        let target = path_and_query(&percent_encode(url, UNSAFE).to_string())?;
         let method: Method = method.to_uppercase().parse().map_err(|_| Omission::Unreadable)?;
         if ["CONNECT", "GRAPHQL", "GRPC", "WEBSOCKET"].contains(&method.as_str()) {
             return Err(Omission::OtherProtocol);
@@ -136,6 +125,24 @@ impl Request {
             body: Bytes::new(),
         })
     }
+}
+
+/// Returns a URL without its scheme, host and fragment. The result always begins with a slash.
+fn path_and_query(url: &str) -> Result<String, Omission> {
+    let url = url.split('#').next().unwrap_or_default();
+    let without_scheme = match url.split_once("://") {
+        // A `://` in the path or the query follows no scheme.
+        Some((scheme, rest)) if !scheme.contains(['/', '?']) => {
+            if !["http", "https"].contains(&&*scheme.to_lowercase()) {
+                return Err(Omission::OtherProtocol);
+            }
+            rest
+        }
+        _ => url,
+    };
+    let end_of_host = without_scheme.find(['/', '?']).unwrap_or(without_scheme.len());
+    let target = &without_scheme[end_of_host..];
+    Ok(if target.starts_with('/') { target.to_owned() } else { format!("/{target}") })
 }
 
 fn needs_permission(name: &str, value: &HeaderValue) -> bool {

@@ -79,16 +79,19 @@ impl Tally {
         } else {
             Route { path: "(other routes)".to_owned(), method: route.method.clone() }
         };
-        let own = self.routes.entry(route).or_default();
-        own.compared += 1;
-        own.different += usize::from(is_different);
+        let route_tally = self.routes.entry(route).or_default();
+        route_tally.compared += 1;
+        route_tally.different += usize::from(is_different);
         if !request.is_preflight() {
-            own.has_proof |= compared.proof == Proof::Full;
-            self.refused += usize::from(compared.proof == Proof::Refused);
-            self.admitted += usize::from(compared.proof != Proof::Refused);
+            route_tally.has_proof |= compared.proof == Proof::Full;
+            if compared.proof == Proof::Refused {
+                self.refused += 1;
+            } else {
+                self.admitted += 1;
+            }
         }
-        record(&mut own.differences, request, compared.differences);
-        record(&mut own.noise, request, compared.noise);
+        record(&mut route_tally.differences, request, compared.differences);
+        record(&mut route_tally.noise, request, compared.noise);
     }
 
     pub(super) fn has_findings(&self) -> bool {

@@ -10,41 +10,52 @@ use crate::project::Declared;
 /// Reports a renamed trait, whose name is a part of each recorded key.
 pub(super) fn rename(old: &Declared, new: &Declared) -> Option<String> {
     let document = serde_json::from_str(&old.document).ok()?;
-    (old.model.name != new.model.name && keyed(&document).next().is_some()).then(|| {
-        format!(
-            "the trait `{}` is `{}` now, so its idempotency keys would be forgotten and a repeated \
-             call would run again; keep the name",
-            old.model.name, new.model.name
-        )
-    })
+    let is_renamed = old.model.name != new.model.name;
+    let has_keys = keyed(&document).next().is_some();
+    if !is_renamed || !has_keys {
+        return None;
+    }
+    Some(format!(
+        "the trait `{}` is `{}` now, so its idempotency keys would be forgotten and a repeated \
+         call would run again; keep the name",
+        old.model.name, new.model.name
+    ))
 }
 
 /// Reports the results of which a new client couldn't read the recorded form.
 pub(super) fn changes(old: &str, new: &Declared) -> Result<Vec<String>> {
-    let found = doudou_build::compat(&as_requests(old), &as_requests(&new.document));
-    let mut found = found.context("can't compare the recorded answers")?;
+    let mut changes = doudou_build::compat(&as_requests(old), &as_requests(&new.document))
+        .context("can't compare the recorded answers")?;
     // The comparison of the APIs has reported the other kinds.
-    found.retain(|change| match change.kind {
+    changes.retain(|change| match change.kind {
         FieldAdded | FieldRequired => !may_be_absent(new, change),
         kind => matches!(kind, Enum | Null | VariantRemoved),
     });
-    let changes = tooling::summarise_stored(&found).into_iter().map(|message| {
+    let messages = tooling::summarise_stored(&changes).into_iter().map(|message| {
         format!("answers that `#[idempotency_key]` has recorded would fail to decode: {message}")
     });
-    Ok(changes.collect())
+    Ok(messages.collect())
 }
 
 /// Whether the changed field is an `Option` or has a default. The schema of a response
 /// doesn't say so, because it requires each field that is always written.
 fn may_be_absent(service: &Declared, change: &Change) -> bool {
     let Some(owner) = change.new.strip_prefix("/components/schemas/") else { return false };
-    let fields = service.model.types.iter().flat_map(|ty| {
-        // A flattened field is shown under another type, and a schema's name may have a suffix.
-        let likeness = if owner.starts_with(&ty.name) { ty.name.len() } else { 0 };
-        let named = ty.kind.fields().into_iter().filter(|field| field.wire == change.subject);
-        named.map(move |field| (likeness, field.required))
-    });
-    fields.max().is_some_and(|(_, is_required)| !is_required)
+
+    // A flattened field is shown under another type, and a schema's name may have a suffix. So
+    // every field with this name is a candidate.
+    let mut candidates = Vec::new();
+    for ty in &service.model.types {
+        let prefix_length = if owner.starts_with(&ty.name) { ty.name.len() } else { 0 };
+        for field in ty.kind.fields() {
+            if field.wire == change.subject {
+                candidates.push((prefix_length, field.required));
+            }
+        }
+    }
+    // The type whose name is the longest prefix of the schema's wins. In a tie, a required field
+    // does.
+    candidates.into_iter().max().is_some_and(|(_, is_required)| !is_required)
 }
 
 fn members(value: &Value) -> impl Iterator<Item = (&String, &Value)> {

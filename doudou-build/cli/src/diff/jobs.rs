@@ -10,38 +10,53 @@ use crate::output;
 
 /// Returns the breaking changes between two versions. `prefix` precedes each file name.
 pub(super) fn changes(old: &Folders, new: &Folders, prefix: &str) -> Result<Vec<String>> {
-    let new = read(new);
+    let new_jobs = read(new);
     let mut changes = Vec::new();
     for old in &read(old) {
-        let StoredJob { kind, document, opaque, is_topic, .. } = old;
-        let Some(job) = new.iter().find(|job| job.kind == *kind && job.is_topic == *is_topic)
-        else {
+        let successor =
+            new_jobs.iter().find(|job| job.kind == old.kind && job.is_topic == old.is_topic);
+        if let Some(new) = successor {
+            changes.extend(payload_changes(old, new, prefix)?);
+            warn_of_opaque_arguments(old, new);
+        } else {
             changes.push(removal(old));
-            continue;
-        };
-        let (noun, rows) = if *is_topic { ("topic", "events") } else { ("job", "jobs") };
-        let found =
-            doudou_build::compat(document, &job.document).context("can't compare the jobs")?;
-        let location = job.location.strip_prefix(prefix).unwrap_or(&job.location);
-        let subject = format!("{prefix}{location}: stored {rows} of `{kind}`");
-        let messages = tooling::summarise_stored(&found);
-        changes.extend(messages.iter().map(|message| format!("{subject} would fail: {message}")));
-        changes.extend(renames(old, job).iter().map(|(old, new)| {
-            format!(
-                "{subject} would lose `{old}`, if `{new}` is its new name; keep the name, or add \
-                 and remove the two in separate releases"
-            )
-        }));
-        for (name, ty) in
-            opaque.iter().chain(job.opaque.iter().filter(|argument| !opaque.contains(argument)))
-        {
-            output::warning(format_args!(
-                "the argument `{name}` of the {noun} `{kind}` isn't fully compared: `{ty}` has no \
-                 complete schema"
-            ));
         }
     }
     Ok(changes)
+}
+
+/// Returns the reasons why the new version of a job couldn't read what the old one has stored.
+fn payload_changes(old: &StoredJob, new: &StoredJob, prefix: &str) -> Result<Vec<String>> {
+    let incompatible =
+        doudou_build::compat(&old.document, &new.document).context("can't compare the jobs")?;
+    let location = new.location.strip_prefix(prefix).unwrap_or(&new.location);
+    let rows = if old.is_topic { "events" } else { "jobs" };
+    let subject = format!("{prefix}{location}: stored {rows} of `{}`", old.kind);
+
+    let mut changes = Vec::new();
+    for message in tooling::summarise_stored(&incompatible) {
+        changes.push(format!("{subject} would fail: {message}"));
+    }
+    for (removed, added) in renames(old, new) {
+        changes.push(format!(
+            "{subject} would lose `{removed}`, if `{added}` is its new name; keep the name, or add \
+             and remove the two in separate releases"
+        ));
+    }
+    Ok(changes)
+}
+
+/// Warns once of each argument that has no schema in one of the versions.
+fn warn_of_opaque_arguments(old: &StoredJob, new: &StoredJob) {
+    let kind = &old.kind;
+    let noun = if old.is_topic { "topic" } else { "job" };
+    let only_in_new = new.opaque.iter().filter(|argument| !old.opaque.contains(argument));
+    for (name, ty) in old.opaque.iter().chain(only_in_new) {
+        output::warning(format_args!(
+            "the argument `{name}` of the {noun} `{kind}` isn't fully compared: `{ty}` has no \
+             complete schema"
+        ));
+    }
 }
 
 fn removal(StoredJob { kind, is_scheduled, is_topic, .. }: &StoredJob) -> String {
@@ -62,20 +77,31 @@ fn fields(stored: &StoredJob) -> Value {
     let document: Value = serde_json::from_str(&stored.document).unwrap_or_default();
     let arguments =
         &document["paths"]["/"]["post"]["requestBody"]["content"]["application/json"]["schema"];
-    let event = arguments["properties"]["event"]["$ref"].as_str().filter(|_| stored.is_topic);
-    event.and_then(|path| document.pointer(path.strip_prefix('#')?)).unwrap_or(arguments).clone()
+    if stored.is_topic
+        && let Some(reference) = arguments["properties"]["event"]["$ref"].as_str()
+        && let Some(pointer) = reference.strip_prefix('#')
+        && let Some(event) = document.pointer(pointer)
+    {
+        return event.clone();
+    }
+    arguments.clone()
 }
 
 /// Pairs the removed fields with the new optional ones, which would be `None` without an error.
 fn renames(old: &StoredJob, new: &StoredJob) -> Vec<(String, String)> {
     let [old, new] = [old, new].map(fields);
-    let only_in = |one: &Value, other: &Value| -> Vec<String> {
-        let names = one["properties"].as_object().into_iter().flat_map(Map::keys);
-        names.filter(|name| other["properties"].get(name).is_none()).cloned().collect()
-    };
-    let mut added = only_in(&new, &old);
-    added.retain(|name| new["required"].as_array().into_iter().flatten().all(|own| own != name));
-    only_in(&old, &new).into_iter().zip(added).collect()
+    let removed = properties_only_in(&old, &new);
+    let mut added = properties_only_in(&new, &old);
+    if let Some(required) = new["required"].as_array() {
+        added.retain(|name| !required.iter().any(|required_name| required_name == name));
+    }
+    removed.into_iter().zip(added).collect()
+}
+
+/// Returns the names of the properties that `schema` has and `other` lacks.
+fn properties_only_in(schema: &Value, other: &Value) -> Vec<String> {
+    let names = schema["properties"].as_object().into_iter().flat_map(Map::keys);
+    names.filter(|name| other["properties"].get(name).is_none()).cloned().collect()
 }
 
 fn read(folders: &Folders) -> Vec<StoredJob> {

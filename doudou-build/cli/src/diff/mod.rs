@@ -36,7 +36,11 @@ enum Api<'a> {
 }
 
 /// The document of one service, and its source if that is known.
-type Version<'a> = (&'a str, Option<&'a Declared>);
+#[derive(Clone, Copy)]
+struct Version<'a> {
+    document: &'a str,
+    source: Option<&'a Declared>,
+}
 
 #[derive(Default)]
 struct Tally {
@@ -49,19 +53,23 @@ struct Tally {
 }
 
 pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
-    let names = [Some(&*arguments.old), arguments.new.as_deref()];
-    if arguments.all && names.into_iter().flatten().any(is_document) {
+    let old_name = arguments.old.as_str();
+    let new_name = arguments.new.as_deref();
+    if arguments.all && (is_document(old_name) || new_name.is_some_and(is_document)) {
         return Err(failure!("--all compares git revisions, not documents")
             .help("compare a document with one package: doudou diff -p NAME FILE"));
     }
     let mut tally = Tally::default();
-    if let [Some(old), Some(new)] = names
-        && is_document(old)
-        && is_document(new)
+    if let Some(new_name) = new_name
+        && is_document(old_name)
+        && is_document(new_name)
     {
-        tally.compare((&read_document(old)?, None), (&read_document(new)?, None))?;
+        let old = read_document(old_name)?;
+        let new = read_document(new_name)?;
+        tally.compare(Version::of_document(&old), Version::of_document(&new))?;
         return Ok(tally.finish());
     }
+
     // Before any document is read: a pipe can't be read again after the restart.
     enter_build_environment(None)?;
     let workspace = Workspace::load()?;
@@ -71,10 +79,10 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         vec![workspace.select(&arguments.selection)?]
     };
     let inside = if arguments.all { &workspace.root } else { packages[0].folder() };
-    let open = |name| Side::open(name, inside, &workspace);
-    let old = open(names[0])?;
-    let new = open(names[1])?;
-    let mut compared = Vec::new();
+    let old = Side::open(Some(old_name), inside, &workspace)?;
+    let new = Side::open(new_name, inside, &workspace)?;
+
+    let mut compared_folders = Vec::new();
     for package in packages {
         if arguments.all {
             output::bold(&package.name);
@@ -82,26 +90,16 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         }
         let folders = [&old, &new].map(|side| side.folder(package, &workspace));
         tally.compare_package(package, [&old, &new], &folders, arguments.service.as_deref())?;
-        if let [Some(old), Some(new)] = &folders {
-            let old = &Folders::of(old)?;
-            let new = &Folders::of(new)?;
-            jobs::changes(old, new, &tally.prefix)?.iter().for_each(|change| tally.report(change));
-            outboxes::changes(old, new).iter().for_each(|change| tally.report(change));
-            tally.breaking += tables::report(old, new);
+        if let [Some(old_folder), Some(new_folder)] = &folders {
+            tally.compare_stored_data(old_folder, new_folder)?;
         }
-        compared.extend(folders.into_iter().flatten());
+        compared_folders.extend(folders.into_iter().flatten());
     }
+
     if arguments.all
         && let Side::Revision(old) = &old
     {
-        for package in old.members(&workspace) {
-            let is_kept = matches!(&new, Side::Revision(new) if new.find(&package.name).is_some());
-            let folder = package.folder();
-            if has_service(folder) && !compared.iter().any(|other| other == folder) && !is_kept {
-                let was_public = crate::gateway::is_marked(&package);
-                tally.report_in(was_public, &format!("the package `{}` was removed", package.name));
-            }
-        }
+        tally.report_removed_packages(&old.members(&workspace), &new, &compared_folders);
     }
     Ok(tally.finish())
 }
@@ -144,18 +142,31 @@ impl Side {
     }
 }
 
+impl<'a> Version<'a> {
+    fn of_document(document: &'a str) -> Self {
+        Self { document, source: None }
+    }
+
+    fn of_source(source: &'a Declared) -> Self {
+        Self { document: &source.document, source: Some(source) }
+    }
+}
+
 impl Api<'_> {
     fn is_public(&self) -> bool {
         match self {
             Self::Document(json) => public::exists_in(json),
-            Self::Source(all) => all.iter().any(|service| public::exists_in(&service.document)),
+            Self::Source(services) => {
+                services.iter().any(|service| public::exists_in(&service.document))
+            }
         }
     }
 
+    /// Returns the only service. It fails if the source declares several.
     fn single(&self) -> Result<Version<'_>> {
         match self {
-            Self::Document(json) => Ok((json, None)),
-            Self::Source(all) => Declared::only(all).map(|only| (&*only.document, Some(only))),
+            Self::Document(json) => Ok(Version::of_document(json)),
+            Self::Source(services) => Ok(Version::of_source(Declared::only(services)?)),
         }
     }
 }
@@ -165,20 +176,21 @@ impl Tally {
     fn compare_package(
         &mut self,
         package: &Package,
-        sides: [&Side; 2],
+        [old_side, new_side]: [&Side; 2],
         folders: &[Option<PathBuf>; 2],
         service: Option<&str>,
     ) -> Result<()> {
-        let api = |index: usize| sides[index].api(folders[index].as_deref(), service);
-        let name = &package.name;
-        let apis = (api(0)?, api(1)?);
-        if let (Some(Api::Source(old)), Some(Api::Source(new))) = &apis {
-            for (change, is_public) in grpc::changes(old, new)? {
-                let change = change.strip_prefix(&self.prefix).unwrap_or(&change);
-                self.report_in(is_public, &format!("{}{change}", self.prefix));
+        let [old_folder, new_folder] = folders;
+        let old_api = old_side.api(old_folder.as_deref(), service)?;
+        let new_api = new_side.api(new_folder.as_deref(), service)?;
+        if let (Some(Api::Source(old)), Some(Api::Source(new))) = (&old_api, &new_api) {
+            for grpc::BreakingChange { message, is_public } in grpc::changes(old, new)? {
+                self.report_in(is_public, &self.prefixed(&message));
             }
         }
-        match apis {
+
+        let name = &package.name;
+        match (old_api, new_api) {
             (None, None) => output::line(format_args!("neither revision has the service {name}")),
             (None, Some(_)) => {
                 output::line(format_args!("{name} is new, so it has no callers yet"));
@@ -187,21 +199,14 @@ impl Tally {
                 self.report_in(old.is_public(), &format!("the package `{name}` was removed"));
             }
             (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {
-                for old in old {
-                    if let Some(new) = new.iter().find(|new| new.model.name == old.model.name) {
-                        self.compare((&old.document, Some(&old)), (&new.document, Some(new)))?;
-                    } else {
-                        let change = format!("the service `{}` was removed", old.model.name);
-                        self.report_in(public::exists_in(&old.document), &change);
-                    }
-                }
+                self.compare_by_name(&old, &new)?;
             }
             (Some(old), Some(new)) => {
                 let old = old.single()?;
                 let new = new.single()?;
                 self.compare(old, new)?;
-                if let Some(change) =
-                    old.1.zip(new.1).and_then(|(old, new)| answers::rename(old, new))
+                if let (Some(old), Some(new)) = (old.source, new.source)
+                    && let Some(change) = answers::rename(old, new)
                 {
                     self.report(&change);
                 }
@@ -210,29 +215,101 @@ impl Tally {
         Ok(())
     }
 
-    fn compare(&mut self, before: Version<'_>, (new, source): Version<'_>) -> Result<()> {
-        let (old, _) = before;
-        let changes = compat_all(old, new).context("can't compare the documents")?;
+    /// Compares each old service of a package with the new service of the same name.
+    fn compare_by_name(
+        &mut self,
+        old_services: &[Declared],
+        new_services: &[Declared],
+    ) -> Result<()> {
+        for old in old_services {
+            if let Some(new) = new_services.iter().find(|new| new.model.name == old.model.name) {
+                self.compare(Version::of_source(old), Version::of_source(new))?;
+            } else {
+                let change = format!("the service `{}` was removed", old.model.name);
+                self.report_in(public::exists_in(&old.document), &change);
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares the jobs, the outboxes and the tables of a package in two source folders.
+    fn compare_stored_data(&mut self, old_folder: &Path, new_folder: &Path) -> Result<()> {
+        let old = Folders::of(old_folder)?;
+        let new = Folders::of(new_folder)?;
+        for change in jobs::changes(&old, &new, &self.prefix)? {
+            self.report(&change);
+        }
+        for change in outboxes::changes(&old, &new) {
+            self.report(&change);
+        }
+        self.breaking += tables::report(&old, &new);
+        Ok(())
+    }
+
+    /// Reports the old service packages that were neither compared nor exist in a new revision.
+    fn report_removed_packages(
+        &mut self,
+        old_packages: &[Package],
+        new: &Side,
+        compared_folders: &[PathBuf],
+    ) {
+        for package in old_packages {
+            let folder = package.folder();
+            let was_compared = compared_folders.iter().any(|compared| compared == folder);
+            let is_kept = matches!(new, Side::Revision(new) if new.find(&package.name).is_some());
+            if has_service(folder) && !was_compared && !is_kept {
+                let was_public = crate::gateway::is_marked(package);
+                self.report_in(was_public, &format!("the package `{}` was removed", package.name));
+            }
+        }
+    }
+
+    /// Compares two versions of one service.
+    fn compare(&mut self, old: Version<'_>, new: Version<'_>) -> Result<()> {
+        let changes =
+            compat_all(old.document, new.document).context("can't compare the documents")?;
         let (breaking, compatible): (Vec<Change>, Vec<Change>) =
             changes.into_iter().partition(|change| change.impact == Impact::Breaking);
+
         self.compatible += compatible.len();
         let risky: Vec<_> = compatible.into_iter().filter(tooling::is_risky).collect();
-        for change in self.describe(&risky, source) {
+        for change in self.describe(&risky, new.source) {
             output::line(format_args!("{change} [warning]"));
         }
-        self.name_wider_access(before, (new, source), &breaking)?;
-        if let Some((old, new)) = before.1.zip(source) {
+        self.name_wider_access(old, new, &breaking)?;
+
+        if let (Some(old), Some(new)) = (old.source, new.source) {
             self.compare_editions(old, new);
         }
-        if let Some(source) = source {
-            answers::changes(old, source)?.iter().for_each(|change| self.report(change));
+        if let Some(source) = new.source {
+            for change in answers::changes(old.document, source)? {
+                self.report(&change);
+            }
         }
-        self.public = self.public.or(public::exists_in(old).then_some(0));
-        public::withdrawn(old, new).iter().for_each(|change| self.report_in(true, change));
-        for (changes, is_public) in public::split(old, new, breaking)?.iter().zip([true, false]) {
-            self.describe(changes, source)
-                .iter()
-                .for_each(|change| self.report_in(is_public, change));
+        self.report_breaking(old, new, breaking)
+    }
+
+    /// Reports the `breaking` changes of the documents, beginning with those of the public API.
+    fn report_breaking(
+        &mut self,
+        old: Version<'_>,
+        new: Version<'_>,
+        breaking: Vec<Change>,
+    ) -> Result<()> {
+        // The summary counts the changes of an existing public API, even if there are none.
+        if self.public.is_none() && public::exists_in(old.document) {
+            self.public = Some(0);
+        }
+        for change in public::withdrawn(old.document, new.document) {
+            self.report_public(&change);
+        }
+
+        let changes = public::split(old.document, new.document, breaking)?;
+        for change in self.describe(&changes.public, new.source) {
+            self.report_public(&change);
+        }
+        for change in self.describe(&changes.internal, new.source) {
+            self.report(&change);
         }
         Ok(())
     }
@@ -245,17 +322,17 @@ impl Tally {
         breaking: &[Change],
     ) -> Result<()> {
         // A hidden method is in no document, but can be called all the same.
-        let documents = match old.1.zip(new.1) {
-            Some(both) => {
-                <[_; 2]>::from(both).map(|service| tooling::whole_document(&service.model))
+        let (old_document, new_document) = match (old.source, new.source) {
+            (Some(old), Some(new)) => {
+                (tooling::whole_document(&old.model), tooling::whole_document(&new.model))
             }
-            None => [old.0, new.0].map(str::to_owned),
+            _ => (old.document.to_owned(), new.document.to_owned()),
         };
-        let mut changes = tooling::wider_access(&documents[0], &documents[1])
+        let mut changes = tooling::wider_access(&old_document, &new_document)
             .context("can't compare the documents")?;
         let reported: HashSet<_> = breaking.iter().map(|change| &change.message).collect();
         changes.retain(|change| !reported.contains(&change.message));
-        for change in self.describe(&changes, new.1) {
+        for change in self.describe(&changes, new.source) {
             output::line(format_args!("{change} [wider access]"));
         }
         Ok(())
@@ -263,11 +340,14 @@ impl Tally {
 
     /// Names the methods that the edition closes to API keys with scopes, or no longer does.
     fn compare_editions(&mut self, old: &Declared, new: &Declared) {
-        let [(before, refused), (after, refuses)] =
-            [old, new].map(|service| tooling::unscoped_methods(&service.model));
-        for name in after.iter().filter(|name| refused != refuses && before.contains(name)) {
-            let keys = "the API keys of `Sessions` that have scopes";
-            if refuses {
+        let (old_methods, old_refuses_keys) = tooling::unscoped_methods(&old.model);
+        let (new_methods, new_refuses_keys) = tooling::unscoped_methods(&new.model);
+        if old_refuses_keys == new_refuses_keys {
+            return;
+        }
+        let keys = "the API keys of `Sessions` that have scopes";
+        for name in new_methods.iter().filter(|name| old_methods.contains(name)) {
+            if new_refuses_keys {
                 self.report(&format!("with the edition, `{name}` now refuses {keys}"));
             } else {
                 output::line(format_args!("`{name}` now admits {keys} [wider access]"));
@@ -275,6 +355,7 @@ impl Tally {
         }
     }
 
+    /// Returns the messages of changes. With a `source`, each begins with its location there.
     fn describe(&self, changes: &[Change], source: Option<&Declared>) -> Vec<String> {
         let Some(source) = source else {
             return tooling::summarise(changes)
@@ -284,21 +365,28 @@ impl Tally {
         };
         let located = tooling::locate_changes(&source.model, changes).into_iter().map(|change| {
             let location = source.diagnostics.locate(change.primary.0);
-            // A file below the current folder has its whole path already.
-            let location = location.strip_prefix(&self.prefix).unwrap_or(&location);
-            format!("{}{location}: {}", self.prefix, change.message)
+            format!("{}: {}", self.prefixed(&location), change.message)
         });
         located.collect()
     }
 
+    /// Puts the prefix before a text that begins with a file name.
+    fn prefixed(&self, text: &str) -> String {
+        // A file below the current folder has its whole path already.
+        let relative = text.strip_prefix(&self.prefix).unwrap_or(text);
+        format!("{}{relative}", self.prefix)
+    }
+
     fn report_in(&mut self, is_public: bool, change: &str) {
-        if !is_public {
-            return self.report(change);
-        }
+        if is_public { self.report_public(change) } else { self.report(change) }
+    }
+
+    fn report_public(&mut self, change: &str) {
         *self.public.get_or_insert(0) += 1;
         self.report(&format!("{change} [public API]"));
     }
 
+    /// Prints and counts a breaking change.
     fn report(&mut self, change: &str) {
         self.breaking += 1;
         output::line(change);
@@ -306,7 +394,9 @@ impl Tally {
 
     fn finish(&self) -> Outcome {
         let mut breaking = output::count(self.breaking, "breaking change");
-        if let Some(public) = self.public.filter(|_| self.breaking > 0) {
+        if let Some(public) = self.public
+            && self.breaking > 0
+        {
             breaking +=
                 &format!(" ({public} of the public API, {} internal)", self.breaking - public);
         }

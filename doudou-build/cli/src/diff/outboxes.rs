@@ -57,31 +57,42 @@ pub(super) fn changes(old: &Folders, new: &Folders) -> Vec<String> {
 
 /// Returns the names that a package passes to a function, with `None` for those that are computed.
 fn names(folders: &Folders, named: &'static Named) -> BTreeSet<Option<String>> {
-    let mut found = Found { named, arguments: Vec::new(), constants: BTreeMap::new() };
-    for path in folders.distinct().iter().flat_map(|folder| files::rust_files(&folder.join("src")))
-    {
-        if let Ok(file) = TextFile::read(&path)
-            && let Ok(syntax) = file.parse_rust()
-        {
-            let earlier = found.arguments.len();
-            found.visit_file(&syntax);
+    let mut collector = Collector { named, arguments: Vec::new(), constants: BTreeMap::new() };
+    for folder in folders.distinct() {
+        for path in files::rust_files(&folder.join("src")) {
+            let Ok(file) = TextFile::read(&path) else { continue };
+            let Ok(syntax) = file.parse_rust() else { continue };
+            let earlier = collector.arguments.len();
+            collector.visit_file(&syntax);
+            // Without the import, the calls are of another function. The constants still count.
             if !file.text.contains(named.import) {
-                found.arguments.truncate(earlier);
+                collector.arguments.truncate(earlier);
             }
         }
     }
-    let values = found.arguments.iter().flat_map(|argument| {
-        let constants = last_name(argument).and_then(|name| found.constants.get(&name));
-        constants.map_or(std::slice::from_ref(argument), Vec::as_slice)
-    });
-    let text = |value: &Expr| match value {
-        Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => Some(text.value()),
-        _ => None,
-    };
-    values.map(text).collect()
+
+    let mut names = BTreeSet::new();
+    for argument in &collector.arguments {
+        // Paths aren't resolved, so a name stands for every constant that has it.
+        match last_name(argument).and_then(|name| collector.constants.get(&name)) {
+            Some(values) => names.extend(values.iter().map(string_literal)),
+            None => {
+                names.insert(string_literal(argument));
+            }
+        }
+    }
+    names
 }
 
-struct Found {
+fn string_literal(expression: &Expr) -> Option<String> {
+    match expression {
+        Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => Some(text.value()),
+        _ => None,
+    }
+}
+
+/// Collects the calls of one function, and all constants, outside of tests.
+struct Collector {
     named: &'static Named,
     /// The first argument of each call of the function.
     arguments: Vec<Expr>,
@@ -102,7 +113,7 @@ fn is_test(attributes: &[Attribute]) -> bool {
     })
 }
 
-impl Visit<'_> for Found {
+impl Visit<'_> for Collector {
     fn visit_expr_call(&mut self, call: &ExprCall) {
         let Named { function, arguments, .. } = self.named;
         if call.args.len() == *arguments

@@ -12,27 +12,37 @@ pub(super) fn exists_in(document: &str) -> bool {
     operations(document).iter().any(|operation| operation.is_public)
 }
 
+/// Breaking changes, by the callers that they affect.
+pub(super) struct Split {
+    pub(super) public: Vec<Change>,
+    pub(super) internal: Vec<Change>,
+}
+
 /// Splits changes into those that concern the public operations of `old`, and the others.
-pub(super) fn split(old: &str, new: &str, mut all: Vec<Change>) -> Result<[Vec<Change>; 2]> {
+pub(super) fn split(old: &str, new: &str, mut changes: Vec<Change>) -> Result<Split> {
     if !exists_in(old) {
-        return Ok([Vec::new(), all]);
+        return Ok(Split { public: Vec::new(), internal: changes });
     }
-    let mut exposed: Value = old.parse().unwrap_or_default();
-    if let Some(paths) = exposed["paths"].as_object_mut() {
+    let mut public = compat_all(&public_part(old), new).context("can't compare the documents")?;
+    public.retain(|change| change.impact == doudou_build::Impact::Breaking);
+
+    let key = |change: &Change| (change.old.clone(), change.kind, change.subject.clone());
+    let public_keys: Vec<_> = public.iter().map(key).collect();
+    changes.retain(|change| !public_keys.contains(&key(change)));
+    Ok(Split { public, internal: changes })
+}
+
+/// Returns a document without the operations that lack `#[expose]`.
+fn public_part(document: &str) -> String {
+    let mut document: Value = document.parse().unwrap_or_default();
+    if let Some(paths) = document["paths"].as_object_mut() {
         paths.retain(|_, item| {
-            item.as_object_mut().is_some_and(|item| {
-                item.retain(|_, operation| operation[MARK] == true);
-                !item.is_empty()
-            })
+            let Some(operations) = item.as_object_mut() else { return false };
+            operations.retain(|_, operation| operation[MARK] == true);
+            !operations.is_empty()
         });
     }
-    let mut public =
-        compat_all(&exposed.to_string(), new).context("can't compare the documents")?;
-    public.retain(|change| change.impact == doudou_build::Impact::Breaking);
-    let key = |change: &Change| (change.old.clone(), change.kind, change.subject.clone());
-    let keys: Vec<_> = public.iter().map(key).collect();
-    all.retain(|change| !keys.contains(&key(change)));
-    Ok([public, all])
+    document.to_string()
 }
 
 /// Describes the operations that still exist, but have lost `#[expose]`.

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use doudou_ddl::parse::{ParseError, StoredTypes, database, declare, has_edition};
 use doudou_schema::Kind;
-use doudou_schema::declared::Table;
-use doudou_schema::release::{Comparison, compare_with};
+use doudou_schema::declared::{Table, TableName};
+use doudou_schema::release::{Comparison, Difference, Finding, compare_with};
 
 use super::folders::Folders;
 use crate::outcome::{Result, failure};
@@ -18,88 +18,44 @@ use crate::project::domains;
 ///
 /// Only `Db::release` postpones and refuses changes, so a package without it only gets a warning.
 pub(super) fn report(old: &Folders, new: &Folders) -> usize {
-    let folders = new.distinct();
-    let [old, new] = [old, new].map(|folders| &*folders.declarations);
-    let kind = database(&new.join("src"));
-    let has_edition = has_edition(&new.join("src"));
-    let mut unreadable = Vec::new();
+    let source = new.declarations.join("src");
+    let kind = database(&source);
+    let has_edition = has_edition(&source);
+    let (old_domains, new_domains) = match read_both(old, new, kind) {
+        Ok(domains) => domains,
+        Err(failure) => {
+            output::warning(format_args!("the tables aren't compared: {}", failure.message));
+            return 0;
+        }
+    };
+    let unreadable = unreadable_values(&old_domains, &new_domains);
     let Comparison { differences, findings, .. } =
-        match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
-            Ok((
-                Domains { tables: mut old, types: old_types, .. },
-                Domains { tables: mut new, types: new_types, numbered_enums },
-            )) => {
-                for (is, was) in
-                    new_types.iter().flat_map(|is| old_types.iter().map(move |was| (is, was)))
-                {
-                    for table in &new {
-                        unreadable.extend(
-                            is.unreadable(table, was)
-                                .into_iter()
-                                .map(|problem| (table.full_name(), problem)),
-                        );
-                    }
-                }
-                // A table that becomes a view, or the reverse, is neither dropped nor created.
-                let views: Vec<_> = old
-                    .iter()
-                    .chain(&new)
-                    .filter(|table| table.is_view)
-                    .map(Table::full_name)
-                    .collect();
-                for tables in [&mut old, &mut new] {
-                    tables.retain(|table| !views.contains(&table.full_name()));
-                }
-                compare_with(
-                    kind,
-                    &old,
-                    "the old version",
-                    &new,
-                    has_edition.then_some(&numbered_enums),
-                )
-            }
-            Err(failure) => {
-                output::warning(format_args!("the tables aren't compared: {}", failure.message));
-                return 0;
-            }
-        };
-    let [mut safe, mut postponed, mut breaking] = [0; 3];
+        compare_tables(old_domains, new_domains, kind, has_edition);
+
+    let mut counts = Counts::default();
     for difference in &differences {
-        let own: Vec<_> = findings.iter().filter(|finding| finding.is_about(difference)).collect();
-        // A postponed change has no findings yet.
-        let later = difference.caution.as_deref().filter(|_| own.is_empty());
-        let notes = own.iter().map(|finding| &*finding.text).chain(later).chain(difference.cost);
-        let notes: String = notes.map(|note| format!("; {note}")).collect();
-        let (word, number, details) = match own.iter().find(|finding| finding.is_refusal()) {
-            Some(refusal) => ("breaking", &mut breaking, format!(": {}", refusal.text)),
-            None if difference.is_pending() => ("postponed", &mut postponed, notes),
-            None => ("safe", &mut safe, notes),
-        };
-        *number += 1;
-        output::line(format_args!(
-            "{word:9}  {}: {}{details}",
-            difference.table, difference.change
-        ));
+        counts.report_difference(difference, &findings);
     }
     for finding in &findings {
         if !differences.iter().any(|difference| finding.is_about(difference)) {
-            breaking += usize::from(finding.is_refusal());
-            let word = if finding.is_refusal() { "breaking" } else { finding.level.name() };
-            output::line(format_args!("{word:9}  {finding}"));
+            counts.report_finding(finding);
         }
     }
     for (table, problem) in &unreadable {
-        breaking += 1;
+        counts.breaking += 1;
         output::line(format_args!(
             "breaking   {table}: stored values may be unreadable: {problem}"
         ));
     }
+
+    let Counts { safe, postponed, breaking } = counts;
     if safe + postponed + breaking > 0 {
         output::bold(format_args!(
             "tables: {safe} safe, {postponed} postponed, {breaking} breaking"
         ));
     }
-    if postponed + breaking > 0 && !folders.iter().any(|folder| calls_release(&folder.join("src")))
+    if postponed + breaking > 0
+        && !new.distinct().iter().any(|folder| calls_release(&folder.join("src")))
     {
         output::warning(
             "`db.sync` doesn't wait for the old version, so these changes may break it; call \
@@ -110,12 +66,98 @@ pub(super) fn report(old: &Folders, new: &Folders) -> usize {
     breaking
 }
 
+/// Returns each reason why the new types may not read the stored values, with its table.
+fn unreadable_values(old: &Domains, new: &Domains) -> Vec<(TableName, String)> {
+    let mut problems = Vec::new();
+    for new_types in &new.types {
+        for old_types in &old.types {
+            for table in &new.tables {
+                for problem in new_types.unreadable(table, old_types) {
+                    problems.push((table.full_name(), problem));
+                }
+            }
+        }
+    }
+    problems
+}
+
+fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind, has_edition: bool) -> Comparison {
+    // A table that becomes a view, or the reverse, is neither dropped nor created.
+    let both = old.tables.iter().chain(&new.tables);
+    let views: Vec<_> = both.filter(|table| table.is_view).map(Table::full_name).collect();
+    old.tables.retain(|table| !views.contains(&table.full_name()));
+    new.tables.retain(|table| !views.contains(&table.full_name()));
+
+    let edition = if has_edition { Some(&new.numbered_enums) } else { None };
+    compare_with(kind, &old.tables, "the old version", &new.tables, edition)
+}
+
+/// The numbers of reported changes.
+#[derive(Default)]
+struct Counts {
+    safe: usize,
+    postponed: usize,
+    breaking: usize,
+}
+
+impl Counts {
+    /// Prints and counts a change, with those of `findings` that are about it.
+    fn report_difference(&mut self, difference: &Difference, findings: &[Finding]) {
+        let findings: Vec<_> =
+            findings.iter().filter(|finding| finding.is_about(difference)).collect();
+        let refusal = findings.iter().find(|finding| finding.is_refusal());
+        let (verdict, details) = if let Some(refusal) = refusal {
+            self.breaking += 1;
+            ("breaking", format!(": {}", refusal.text))
+        } else if difference.is_pending() {
+            self.postponed += 1;
+            ("postponed", notes(difference, &findings))
+        } else {
+            self.safe += 1;
+            ("safe", notes(difference, &findings))
+        };
+        let Difference { table, change, .. } = difference;
+        output::line(format_args!("{verdict:9}  {table}: {change}{details}"));
+    }
+
+    /// Prints a finding that belongs to no change. Only a refusal is counted.
+    fn report_finding(&mut self, finding: &Finding) {
+        let level = if finding.is_refusal() {
+            self.breaking += 1;
+            "breaking"
+        } else {
+            finding.level.name()
+        };
+        output::line(format_args!("{level:9}  {finding}"));
+    }
+}
+
+/// Returns the risks and the cost of a change, each after `; `. `findings` are those about it.
+fn notes(difference: &Difference, findings: &[&Finding]) -> String {
+    let mut notes: Vec<&str> = findings.iter().map(|finding| finding.text.as_str()).collect();
+    // A postponed change has no findings yet.
+    if findings.is_empty()
+        && let Some(caution) = &difference.caution
+    {
+        notes.push(caution);
+    }
+    if let Some(cost) = difference.cost {
+        notes.push(cost);
+    }
+    notes.iter().map(|note| format!("; {note}")).collect()
+}
+
 /// The contents of all domains that a package's build script compiles.
 #[derive(Default)]
 struct Domains {
     tables: Vec<Table>,
     types: Vec<StoredTypes>,
     numbered_enums: BTreeSet<(String, String)>,
+}
+
+/// Returns the domains of the old and the new version.
+fn read_both(old: &Folders, new: &Folders, kind: Kind) -> Result<(Domains, Domains)> {
+    Ok((read(&old.declarations, kind)?, read(&new.declarations, kind)?))
 }
 
 fn read(package: &Path, kind: Kind) -> Result<Domains> {
@@ -127,7 +169,7 @@ fn read(package: &Path, kind: Kind) -> Result<Domains> {
                 path = package.join(&domain);
                 declare(&path, "", kind)
             }
-            found => found,
+            result => result,
         };
         let mut parsed = parsed.map_err(|error| failure!("{error}"))?;
         if parsed.diagnostics.has_errors() {
@@ -141,6 +183,7 @@ fn read(package: &Path, kind: Kind) -> Result<Domains> {
     Ok(all)
 }
 
+/// Whether the file at `path`, or any file below that folder, has the text `.release(`.
 fn calls_release(path: &Path) -> bool {
     match fs::read_dir(path) {
         Ok(entries) => entries.flatten().any(|entry| calls_release(&entry.path())),

@@ -75,7 +75,10 @@ fn with_underscores(name: &str) -> Vec<String> {
 /// Checks an IP address, or a network such as `10.0.0.0/8`.
 pub(crate) fn network(text: &str) -> Result<String, String> {
     let text = text.trim();
-    let (address, length) = text.split_once('/').map_or((text, None), |(a, b)| (a, Some(b)));
+    let (address, length) = match text.split_once('/') {
+        Some((address, length)) => (address, Some(length)),
+        None => (text, None),
+    };
     let help = "write an IP address, or a network such as 10.0.0.0/8";
     let address: IpAddr = address.parse().map_err(|_| help)?;
     let bits = if address.is_ipv4() { 32 } else { 128 };

@@ -72,11 +72,7 @@ pub(crate) struct Route {
 impl Route {
     /// Returns the methods that a proxy passes. `OPTIONS` is for CORS.
     pub(crate) fn methods(&self) -> Vec<&'static str> {
-        [self.verb]
-            .into_iter()
-            .chain((self.verb == "GET").then_some("HEAD"))
-            .chain(["OPTIONS"])
-            .collect()
+        if self.verb == "GET" { vec!["GET", "HEAD", "OPTIONS"] } else { vec![self.verb, "OPTIONS"] }
     }
 }
 
@@ -138,6 +134,7 @@ impl Table {
         }
         conflicts::check(&table.routes)?;
         table.routes.retain(|route| route.is_public);
+        // Paths without parameters come first.
         table.routes.sort_by_key(|route| !route.path.is_literal());
         Ok(table)
     }
@@ -165,8 +162,9 @@ impl Table {
     /// Returns the document of the public API: OpenAPI 3.1 if all services use that, else 3.0.
     pub(crate) fn document(&self) -> Result<String> {
         let mut services = self.servers.iter().flat_map(|server| &server.services);
-        let is_new = services.all(|service| service.document.contains("\"openapi\": \"3.1"));
-        Ok(self.api()?.document(if is_new { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 }))
+        let all_use_3_1 = services.all(|service| service.document.contains("\"openapi\": \"3.1"));
+        let version = if all_use_3_1 { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 };
+        Ok(self.api()?.document(version))
     }
 }
 
@@ -189,58 +187,75 @@ impl Server {
         let folder = files::shown(package.folder());
         let mut routes = Vec::new();
         let mut tools = Vec::new();
-        let mut request = None;
+        let mut mcp_location = None;
         for (member, declared) in self.members().zip(&self.services) {
-            let locate = |method: &Method| match declared.diagnostics.locate(method.route_span) {
-                whole if folder == "." || whole.starts_with(&format!("{folder}/")) => whole,
-                relative => format!("{folder}/{relative}"),
+            if mcp_location.is_none()
+                && let Some(method) = member.exposes_tools()
+            {
+                mcp_location = Some(locate(declared, method, &folder));
+            }
+            let rpc_paths = match &declared.proto {
+                Some(file) => {
+                    let (proto, _diagnostics) = file.generate(declared)?;
+                    proto.paths
+                }
+                None => Vec::new(),
             };
-            request = request.or(member.exposes_tools().map(locate));
-            let proto = declared.proto.as_ref().map(|file| file.generate(declared)).transpose()?;
-            let rpcs = proto.map(|(proto, _)| proto.paths).unwrap_or_default();
-            for method in &member.service.methods {
-                let route = Route {
-                    package: self.package.clone(),
-                    verb: method.verb.as_str(),
-                    path: Pattern::new(format!("{root}{}", method.path)),
-                    name: format!("{}::{}", member.service.name, method.name),
-                    is_secured: !method.security.is_empty() && !method.anonymous,
-                    is_public: method.is_exposed(),
-                    is_rpc: false,
-                    service: member.service.name.clone(),
-                    location: locate(method),
-                };
+
+            for method in &declared.model.methods {
+                let route = self.http_route(declared, method, &folder);
                 // The server takes its root path alone for `/`.
                 if method.path.segments.is_empty() && !root.is_empty() {
                     routes.push(Route { path: Pattern::new(root.clone()), ..route.clone() });
                 }
-                if let Some((_, path)) = rpcs.iter().find(|(name, _)| *name == method.name) {
+                if let Some((_, path)) = rpc_paths.iter().find(|(name, _)| *name == method.name) {
                     // Many gRPC clients can't add a prefix, so the server answers with and without.
                     for prefix in BTreeSet::from(["", root.as_str()]) {
                         let path = Pattern::new(format!("{prefix}{path}"));
                         routes.push(Route { verb: "POST", path, is_rpc: true, ..route.clone() });
                     }
                 }
-                tools.extend(method.tool.is_some().then(|| route.clone()));
+                if method.tool.is_some() {
+                    tools.push(route.clone());
+                }
                 routes.push(route);
             }
         }
-        let pages = ["", "/", "/{*page}"].map(|rest| format!("{root}/go-doudou{rest}"));
-        routes
-            .extend(pages.map(|path| self.built_in(conflicts::ANY, path, "the management pages")));
-        routes.extend(self.tool_routes(&tools, request)?);
+
+        for rest in ["", "/", "/{*page}"] {
+            let path = format!("{root}/go-doudou{rest}");
+            routes.push(self.built_in(conflicts::ANY, path, "the management pages"));
+        }
+        routes.extend(self.tool_routes(&tools, mcp_location)?);
         Ok(routes)
     }
 
-    /// Returns the routes of the MCP endpoint. `request` is the location of `#[expose(mcp)]`.
-    fn tool_routes(&self, tools: &[Route], request: Option<String>) -> Result<Vec<Route>> {
+    /// Returns the route that a method declares. `folder` is the package's, as messages show it.
+    fn http_route(&self, declared: &Declared, method: &Method, folder: &str) -> Route {
+        let service = &declared.model.name;
+        Route {
+            package: self.package.clone(),
+            verb: method.verb.as_str(),
+            path: Pattern::new(format!("{}{}", self.root, method.path)),
+            name: format!("{service}::{}", method.name),
+            is_secured: !method.security.is_empty() && !method.anonymous,
+            is_public: method.is_exposed(),
+            is_rpc: false,
+            service: service.clone(),
+            location: locate(declared, method, folder),
+        }
+    }
+
+    /// Returns the routes of the MCP endpoint. `mcp_location` is that of `#[expose(mcp)]`, without
+    /// which the endpoint is private.
+    fn tool_routes(&self, tools: &[Route], mcp_location: Option<String>) -> Result<Vec<Route>> {
         let path = format!("{}/mcp", self.root);
         let endpoint = |verb| Route {
             is_secured: tools.iter().all(|tool| tool.is_secured),
             ..self.built_in(verb, path.clone(), "the MCP endpoint")
         };
-        let Some(location) = request else {
-            return Ok(tools.first().map(|_| endpoint(conflicts::ANY)).into_iter().collect());
+        let Some(location) = mcp_location else {
+            return Ok(if tools.is_empty() { Vec::new() } else { vec![endpoint(conflicts::ANY)] });
         };
         if tools.is_empty() {
             return Err(failure!(
@@ -256,14 +271,17 @@ impl Server {
             )
             .help("one path reaches all tools: expose this method too, or remove its `#[tool]`"));
         }
-        let suffixes = [&*path].into_iter().chain(self.root.is_empty().then_some(""));
-        let metadata = suffixes.map(|suffix| {
-            self.built_in("GET", format!("{TOOL_METADATA}{suffix}"), "the MCP sign-in")
-        });
-        let all = ["POST", "GET", "DELETE"].map(endpoint).into_iter().chain(metadata);
-        Ok(all
-            .map(|route| Route { is_public: true, location: location.clone(), ..route })
-            .collect())
+
+        let mut routes = vec![endpoint("POST"), endpoint("GET"), endpoint("DELETE")];
+        routes.push(self.built_in("GET", format!("{TOOL_METADATA}{path}"), "the MCP sign-in"));
+        if self.root.is_empty() {
+            routes.push(self.built_in("GET", TOOL_METADATA.to_owned(), "the MCP sign-in"));
+        }
+        for route in &mut routes {
+            route.is_public = true;
+            route.location.clone_from(&location);
+        }
+        Ok(routes)
     }
 
     /// Returns a private route of the runtime.
@@ -280,6 +298,14 @@ impl Server {
             location: self.package.clone(),
         }
     }
+}
+
+/// Returns the `file:line:column` of a method's route. The file begins with `folder`, which is the
+/// package's as messages show it.
+fn locate(declared: &Declared, method: &Method, folder: &str) -> String {
+    let location = declared.diagnostics.locate(method.route_span);
+    let has_folder = folder == "." || location.starts_with(&format!("{folder}/"));
+    if has_folder { location } else { format!("{folder}/{location}") }
 }
 
 /// Returns the `cfg` options of an operating system.

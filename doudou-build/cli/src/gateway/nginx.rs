@@ -106,17 +106,17 @@ impl Proxy<'_> {
 
     /// Returns the lines that set and remove the headers of a peer's request.
     fn header_lines(&self, directive: &str, peer: Peer) -> String {
-        let mut own = vec![("Host", "$http_host"), (HEADER, "1")];
+        let mut set_headers = vec![("Host", "$http_host"), (HEADER, "1")];
         match peer {
-            Peer::Caller => own.extend([
+            Peer::Caller => set_headers.extend([
                 ("X-Forwarded-For", "$remote_addr"),
                 ("X-Forwarded-Proto", "$scheme"),
                 ("X-Forwarded-Host", "$http_host"),
             ]),
-            Peer::Balancer => own.push(("X-Forwarded-For", "$proxy_add_x_forwarded_for")),
+            Peer::Balancer => set_headers.push(("X-Forwarded-For", "$proxy_add_x_forwarded_for")),
         }
         let mut lines = String::new();
-        for (name, value) in &own {
+        for (name, value) in &set_headers {
             let _ = writeln!(lines, "        {directive} {name} {value};");
         }
 
@@ -128,7 +128,7 @@ impl Proxy<'_> {
         lines += "        # No caller may set these.\n";
         for mut group in peer.refused_headers() {
             group.retain(|name| removes_underscores || !name.contains('_'));
-            group.retain(|name| own.iter().all(|(set, _)| set != name));
+            group.retain(|name| set_headers.iter().all(|(set, _)| set != name));
             if !group.is_empty() {
                 let removals: Vec<_> =
                     group.iter().map(|name| format!("{directive} {name} \"\";")).collect();

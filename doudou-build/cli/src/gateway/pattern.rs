@@ -8,6 +8,8 @@ use percent_encoding::percent_decode_str;
 const PARAM: char = '{';
 /// Stands for a rest parameter.
 const REST: char = '}';
+/// The precedence of a segment with a rest parameter, which is the lowest.
+const REST_RANK: usize = 0;
 
 #[derive(Clone)]
 pub(crate) struct Pattern {
@@ -27,6 +29,7 @@ pub(crate) enum Escapes {
 
 impl Pattern {
     pub(super) fn new(text: String) -> Self {
+        // The parts alternate between literal text and the name of a parameter.
         let parts = text.split(['{', '}']).enumerate().map(|(index, part)| match index % 2 {
             0 => part.to_owned(),
             _ if part.starts_with('*') => REST.to_string(),
@@ -47,9 +50,11 @@ impl Pattern {
         let mut regex = String::new();
         let mut rest = &*self.shape;
         while let Some(first) = rest.chars().next() {
-            let escaped = 3 * rest.bytes().step_by(3).take_while(|byte| *byte == b'%').count();
-            let text;
-            (text, rest) = rest.split_at(escaped.max(first.len_utf8()));
+            // Take a whole run of escapes, which may encode one character, or else one character.
+            let escape_count = rest.bytes().step_by(3).take_while(|byte| *byte == b'%').count();
+            let length = if escape_count > 0 { 3 * escape_count } else { first.len_utf8() };
+            let (text, after) = rest.split_at(length);
+            rest = after;
             regex += &match first {
                 REST => "[^/?#][^?#]*".to_owned(),
                 PARAM if rest.is_empty() || rest.starts_with('/') => "[^/?#]+".to_owned(),
@@ -64,24 +69,34 @@ impl Pattern {
 
     /// Whether some path matches both. It searches the product of their automata.
     pub(super) fn overlaps(&self, other: &Self) -> bool {
-        let shapes = [self.shape.as_bytes(), other.shape.as_bytes()];
+        // A state is a byte offset in each shape, up to which some text matches both.
         let mut seen = BTreeSet::new();
-        let mut pending = vec![[0, 0]];
-        while let Some(at) = pending.pop() {
-            let next = [0, 1].map(|side| shapes[side].get(at[side]).copied().map(char::from));
-            let repeats = next.map(|symbol| matches!(symbol, Some(PARAM | REST)));
-            match next {
-                [None, None] => return true,
-                [None, _] | [_, None] | [Some(PARAM), Some('/')] | [Some('/'), Some(PARAM)] => {}
-                [one, other] if (one == other || repeats.contains(&true)) && seen.insert(at) => {
-                    pending.push([at[0] + 1, at[1] + 1]);
-                    pending.extend(repeats[0].then_some([at[0], at[1] + 1]));
-                    pending.extend(repeats[1].then_some([at[0] + 1, at[1]]));
-                }
-                _ => {}
+        let mut pending = vec![(0, 0)];
+        while let Some((left_offset, right_offset)) = pending.pop() {
+            let (left, right) = match (self.symbol(left_offset), other.symbol(right_offset)) {
+                (None, None) => return true,
+                (Some(left), Some(right)) => (left, right),
+                _ => continue,
+            };
+            if !symbols_overlap(left, right) || !seen.insert((left_offset, right_offset)) {
+                continue;
+            }
+
+            // Both consume one character. A parameter may then end, or consume further ones.
+            pending.push((left_offset + 1, right_offset + 1));
+            if is_parameter(left) {
+                pending.push((left_offset, right_offset + 1));
+            }
+            if is_parameter(right) {
+                pending.push((left_offset + 1, right_offset));
             }
         }
         false
+    }
+
+    /// Returns the byte of the shape at `offset`, or `None` at its end.
+    fn symbol(&self, offset: usize) -> Option<char> {
+        self.shape.as_bytes().get(offset).copied().map(char::from)
     }
 
     /// Whether a trait with both paths gives a request that matches both to this one.
@@ -91,19 +106,36 @@ impl Pattern {
 
     /// Returns the precedence of each segment, in the order in which the server compares them.
     fn ranks(&self) -> Vec<usize> {
-        let mut ranks: Vec<_> = self
-            .shape
-            .split('/')
-            .map(|segment| match segment {
-                _ if segment.contains(REST) => 0,
-                _ if segment.contains(PARAM) => 1 + segment.replace(PARAM, "").len(),
-                _ => usize::MAX,
-            })
-            .collect();
-        if let Some(rest) = ranks.iter().position(|rank| *rank == 0) {
+        let mut ranks: Vec<_> = self.shape.split('/').map(rank).collect();
+        // The segments after a rest parameter are compared from the end of the path.
+        if let Some(rest) = ranks.iter().position(|rank| *rank == REST_RANK) {
             ranks[rest + 1..].reverse();
         }
         ranks
+    }
+}
+
+/// Returns the precedence of a segment of a shape. A literal segment has the highest, and one with
+/// a parameter ranks by the length of its literal text.
+fn rank(segment: &str) -> usize {
+    if segment.contains(REST) {
+        REST_RANK
+    } else if segment.contains(PARAM) {
+        1 + segment.replace(PARAM, "").len()
+    } else {
+        usize::MAX
+    }
+}
+
+fn is_parameter(symbol: char) -> bool {
+    matches!(symbol, PARAM | REST)
+}
+
+/// Whether some character matches both symbols of two shapes.
+fn symbols_overlap(left: char, right: char) -> bool {
+    match (left, right) {
+        (PARAM, '/') | ('/', PARAM) => false,
+        _ => left == right || is_parameter(left) || is_parameter(right),
     }
 }
 

@@ -32,10 +32,15 @@ pub(crate) struct Upstream<'a> {
 pub(crate) fn address(text: &str) -> Result<String, String> {
     let bare = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
     let is_plain = |symbol: char| symbol.is_ascii_alphanumeric() || "._-:[]".contains(symbol);
-    let url = Url::parse(&format!("http://{bare}")).ok();
-    url.filter(|_| text.contains(':') && bare.chars().all(is_plain))
-        .and_then(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)))
-        .ok_or_else(|| "write HOST:PORT or http://HOST:PORT, without a path".to_owned())
+    if text.contains(':')
+        && bare.chars().all(is_plain)
+        && let Ok(url) = Url::parse(&format!("http://{bare}"))
+        && let Some(host) = url.host_str()
+        && let Some(port) = url.port_or_known_default()
+    {
+        return Ok(format!("{host}:{port}"));
+    }
+    Err("write HOST:PORT or http://HOST:PORT, without a path".to_owned())
 }
 
 /// Refuses a front end that is one of the services.

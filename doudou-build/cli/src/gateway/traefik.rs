@@ -44,12 +44,12 @@ impl Proxy<'_> {
     fn add_routers(&self, http: &mut Value, id: &str, peer: Peer) {
         let prefix = if peer == Peer::Balancer { format!("{id}-balanced") } else { id.to_owned() };
         let condition = self.condition(peer);
-        let [headers, no_upgrade, websocket, retry] = [
-            format!("{prefix}-headers"),
-            format!("{id}-no-upgrade"),
-            format!("{id}-websocket"),
-            format!("{id}-retry"),
-        ];
+
+        // The names of the middlewares.
+        let headers = format!("{prefix}-headers");
+        let no_upgrade = format!("{id}-no-upgrade");
+        let websocket = format!("{id}-websocket");
+        let retry = format!("{id}-retry");
         http["middlewares"][&headers] = setting(request_headers(peer));
         http["middlewares"][&no_upgrade] = setting(json!({"Upgrade": ""}));
 
@@ -121,15 +121,15 @@ impl Proxy<'_> {
 
 /// Returns the rule for a route's methods. A CORS preflight follows the method that it asks for.
 fn method_rule(route: &Route) -> String {
-    let mut own = Vec::new();
+    let mut direct = Vec::new();
     let mut asked = vec![format!("!HeaderRegexp(`{PREFLIGHT_METHOD}`, `.`)")];
     for method in route.methods() {
         if method != "OPTIONS" {
-            own.push(format!("Method(`{method}`)"));
+            direct.push(format!("Method(`{method}`)"));
         }
         asked.push(format!("Header(`{PREFLIGHT_METHOD}`, `{method}`)"));
     }
-    format!("{} || Method(`OPTIONS`) && ({})", own.join(" || "), asked.join(" || "))
+    format!("{} || Method(`OPTIONS`) && ({})", direct.join(" || "), asked.join(" || "))
 }
 
 /// Returns the headers of a peer's request that a middleware sets. An empty value removes one.

@@ -3,6 +3,9 @@
 //! Servers spell one permission in many ways, such as `*` or the page's origin, and 200 or 204. So
 //! the permissions are compared instead of the headers.
 
+use std::collections::BTreeSet;
+
+use doudou_rt::http::HeaderName;
 use doudou_rt::http::header::{
     ACCESS_CONTROL_REQUEST_HEADERS, ACCESS_CONTROL_REQUEST_METHOD, ORIGIN,
 };
@@ -74,6 +77,11 @@ impl<'a> Comparison<'a> {
         Some(Self { judged, prefix, ignored, differences: Vec::new() })
     }
 
+    /// Returns the answer of the old service.
+    fn old(&self) -> &Judged<'a> {
+        &self.judged[0]
+    }
+
     /// Compares the permission for `subject`, which a `header` gives. Returns whether both give it.
     fn check(&mut self, header: &str, subject: &str, allows: impl Fn(&Judged<'a>) -> bool) -> bool {
         let [old, new] = self.judged.each_ref().map(&allows);
@@ -92,10 +100,9 @@ impl<'a> Comparison<'a> {
 
     /// Compares the permission for an item of a list. With cookies, `*` stands only for itself.
     fn check_item(&mut self, header: &str, item: &str) {
-        if self.check(header, item, |judged| judged.covers(header, item))
-            && self.judged.iter().all(Judged::allows_credentials)
-            && self.judged[0].names(header, item)
-        {
+        let both_cover = self.check(header, item, |judged| judged.covers(header, item));
+        let both_allow_cookies = self.judged.iter().all(Judged::allows_credentials);
+        if both_cover && both_allow_cookies && self.old().names(header, item) {
             let subject = format!("{item} with cookies");
             self.check(header, &subject, |judged| judged.names(header, item));
         }
@@ -117,19 +124,21 @@ pub(super) fn of_preflight(
     }
     comparison.check(ALLOW_CREDENTIALS, "cookies", Judged::allows_credentials);
 
-    let asked = |name| {
-        let values = request.headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
-        items(&values.map(str::to_owned).collect::<Vec<_>>())
-    };
-    for method in asked(ACCESS_CONTROL_REQUEST_METHOD) {
+    for method in requested_items(request, ACCESS_CONTROL_REQUEST_METHOD) {
         if !SIMPLE_METHODS.contains(&&*method) {
             comparison.check_item(ALLOW_METHODS, &method);
         }
     }
-    for name in asked(ACCESS_CONTROL_REQUEST_HEADERS) {
+    for name in requested_items(request, ACCESS_CONTROL_REQUEST_HEADERS) {
         comparison.check_item(ALLOW_HEADERS, &name);
     }
     comparison.differences
+}
+
+/// Returns the methods or the headers that a header of a preflight asks for, in lower case.
+fn requested_items(request: &Request, header: HeaderName) -> BTreeSet<String> {
+    let values = request.headers.get_all(header).iter().filter_map(|value| value.to_str().ok());
+    items(&values.map(str::to_owned).collect::<Vec<_>>())
 }
 
 /// Compares the answers to the request itself.
@@ -148,10 +157,10 @@ pub(super) fn of_response(
 
     // A page depends only on the headers that the old service lets it read.
     let [old, new] = answers;
-    for name in old.headers.keys().map(doudou_rt::http::HeaderName::as_str) {
+    for name in old.headers.keys().map(HeaderName::as_str) {
         // A header that the old service names for pages matters, even if it is an `ETag`.
-        let is_named = comparison.judged[0].names(EXPOSE_HEADERS, name);
-        let is_covered = comparison.judged[0].covers(EXPOSE_HEADERS, name);
+        let is_named = comparison.old().names(EXPOSE_HEADERS, name);
+        let is_covered = comparison.old().covers(EXPOSE_HEADERS, name);
         let is_shared = is_compared(name) && new.headers.contains_key(name);
         if !NEVER_EXPOSED.contains(&name) && (is_named || is_covered && is_shared) {
             comparison.check_item(EXPOSE_HEADERS, name);

@@ -38,14 +38,16 @@ const ALWAYS: [&str; 5] =
     ["cache-control", "content-disposition", "content-type", "location", "set-cookie"];
 
 pub(super) fn find(answers: [&Answer; 2], ignored: &Ignored) -> Vec<Difference> {
-    let names = answers[0].headers.keys().map(doudou_rt::http::HeaderName::as_str);
+    let [old_answer, _] = answers;
+    let names = old_answer.headers.keys().map(doudou_rt::http::HeaderName::as_str);
     let mut differences = Vec::new();
     for name in names.chain(ALWAYS).collect::<BTreeSet<_>>() {
         if !is_compared(name) || ignored.has_header(name) {
             continue;
         }
         let values = answers.map(|answer| meaning(answer, name));
-        if values[0] == values[1] || name == "cache-control" && only_restricts(&values) {
+        let [old, new] = &values;
+        if old == new || (name == "cache-control" && only_restricts(&values)) {
             continue;
         }
         let is_value = values.iter().all(Option::is_some) && name != "set-cookie";

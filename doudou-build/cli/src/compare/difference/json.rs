@@ -123,6 +123,7 @@ fn compare_lists([old, new]: [&[Value]; 2], field: &Field, differences: &mut Vec
         return;
     }
     if sorted(old) == sorted(new) {
+        // Only the order differs. The example is the first old item that has moved.
         let first = old.iter().zip(new).take_while(|(old, new)| old == new).count();
         let moved = new.iter().rposition(|item| *item == old[first]).unwrap_or_default();
         let places = [first, moved].map(|position| format!("the item at position {position}"));

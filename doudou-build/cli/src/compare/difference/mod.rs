@@ -66,17 +66,17 @@ impl Difference {
 pub(super) struct Noise(HashMap<String, Difference>);
 
 impl Noise {
-    pub(super) fn new(own: Vec<Difference>) -> Self {
-        Self(own.into_iter().map(|found| (found.place.clone(), found)).collect())
+    pub(super) fn new(differences: Vec<Difference>) -> Self {
+        Self(differences.into_iter().map(|noise| (noise.place.clone(), noise)).collect())
     }
 
     /// Whether it explains a difference between the two services.
     ///
     /// Any change of a value does. A change of shape must be the same, so that a field which the new
     /// service lacks is no noise, even if it is a time.
-    pub(super) fn explains(&self, found: &Difference) -> bool {
-        let own = self.0.get(&found.place);
-        own.is_some_and(|own| found.kind != Kind::Shape || own.new == found.new)
+    pub(super) fn explains(&self, difference: &Difference) -> bool {
+        let Some(noise) = self.0.get(&difference.place) else { return false };
+        difference.kind != Kind::Shape || noise.new == difference.new
     }
 }
 
@@ -98,7 +98,8 @@ impl Ignored {
         Self(all)
     }
 
-    /// Whether the field at these keys is ignored. The keys skip the positions in lists.
+    /// Whether the field at these keys is ignored: they end with the keys of an ignored field, in
+    /// which `*` matches any key. The keys skip the positions in lists.
     fn has_field(&self, keys: &[&str]) -> bool {
         self.0.iter().any(|ignored| {
             let Some(start) = keys.len().checked_sub(ignored.len()) else { return false };
@@ -121,11 +122,8 @@ pub(super) fn find(request: &Request, answers: [&Answer; 2], ignored: &Ignored) 
     let [old, new] = answers;
     if old.status != new.status {
         // Everything else would differ too, and only hide the cause.
-        return vec![Difference::new(
-            "status",
-            Kind::Shape,
-            answers.map(|own| own.status.to_string()),
-        )];
+        let statuses = answers.map(|answer| answer.status.to_string());
+        return vec![Difference::new("status", Kind::Shape, statuses)];
     }
     let mut differences = headers::find(answers, ignored);
     differences.extend(cors::of_response(request, answers, ignored));

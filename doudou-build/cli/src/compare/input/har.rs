@@ -59,7 +59,9 @@ pub(super) fn read(reader: impl Read) -> serde_json::Result<Vec<Entry>> {
     let archive: Archive = serde_json::from_reader(reader)?;
     let mut exchanges = archive.log.entries;
     // The format doesn't promise an order, and writes depend on it.
-    exchanges.sort_by_cached_key(|own| DateTime::parse_from_rfc3339(&own.started_date_time).ok());
+    exchanges.sort_by_cached_key(|exchange| {
+        DateTime::parse_from_rfc3339(&exchange.started_date_time).ok()
+    });
     Ok(exchanges.into_iter().map(|exchange| request(exchange.request).into()).collect())
 }
 

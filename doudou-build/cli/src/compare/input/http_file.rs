@@ -63,7 +63,8 @@ pub(super) fn read(text: &str, path: &Path, given: &HeaderMap) -> Result<Vec<Ent
         let number = first_line + block.len() - request_lines.len();
         first_line += block.len() + 1;
         let Some((method, url)) = request_lines.first().and_then(|line| request_line(line)) else {
-            // Text that is no request has been met in a file of another kind, if it is all there is.
+            // Text before the first request isn't counted, so that a file of another kind has no
+            // entries.
             if !request_lines.is_empty() && !entries.is_empty() {
                 entries.push(Entry::Omitted(Omission::Unreadable));
             }
@@ -125,8 +126,11 @@ impl<'a> Reader<'a> {
         let mut is_in_script = false;
         while let [line, rest @ ..] = lines {
             let line = line.trim();
-            if is_in_script || line.starts_with('<') {
-                is_in_script = (is_in_script || line.contains("{%")) && !line.ends_with("%}");
+            // A script is `< {% … %}`, which may span several lines, or `< file`.
+            if is_in_script {
+                is_in_script = !line.ends_with("%}");
+            } else if line.starts_with('<') {
+                is_in_script = line.contains("{%") && !line.ends_with("%}");
             } else if !line.is_empty() && !is_comment(line) && !self.variables.define(line) {
                 break;
             }
@@ -138,11 +142,13 @@ impl<'a> Reader<'a> {
     /// Builds a request from its first line and the `lines` after that.
     fn request(&self, method: &str, url: &str, mut lines: &[&str]) -> Result<Request, Problem> {
         let mut url = url.to_owned();
+        // The URL may continue on further lines, with comments between them.
         while let [line, rest @ ..] = lines {
-            if line.trim_start().starts_with(['?', '&', '/']) && !is_comment(line) {
+            if !is_comment(line) {
+                if !line.trim_start().starts_with(['?', '&', '/']) {
+                    break;
+                }
                 url = without_version(&url).to_owned() + line.trim();
-            } else if !is_comment(line) {
-                break;
             }
             lines = rest;
         }
@@ -171,23 +177,9 @@ impl<'a> Reader<'a> {
     }
 
     fn body(&self, lines: &[&str], media_type: &str) -> Result<Vec<u8>, Problem> {
-        let end = lines.iter().position(|line| is_handler(line)).unwrap_or(lines.len());
-        let mut lines = &lines[..end];
-        while let [first, rest @ ..] = lines
-            && first.trim().is_empty()
-        {
-            lines = rest;
-        }
-        // The comments before the next `###` aren't a part of the body.
-        while let [rest @ .., last] = lines
-            && (last.trim().is_empty() || is_comment(last))
-        {
-            lines = rest;
-        }
-
         let is_form = media_type.starts_with("application/x-www-form-urlencoded");
         let mut parts = Vec::new();
-        for line in lines {
+        for line in body_lines(lines) {
             if let Some(file) = line.strip_prefix("< ") {
                 parts.push(self.read_file(file)?);
             } else if let Some(file) = line.strip_prefix("<@ ") {
@@ -210,6 +202,24 @@ impl<'a> Reader<'a> {
         };
         Ok(parts.join(line_break.as_bytes()))
     }
+}
+
+/// Returns the lines of the body, among those that follow a request's headers.
+fn body_lines<'a, 'b>(lines: &'a [&'b str]) -> &'a [&'b str] {
+    let end = lines.iter().position(|line| is_handler(line)).unwrap_or(lines.len());
+    let mut lines = &lines[..end];
+    while let [first, rest @ ..] = lines
+        && first.trim().is_empty()
+    {
+        lines = rest;
+    }
+    // The comments before the next `###` aren't a part of the body.
+    while let [rest @ .., last] = lines
+        && (last.trim().is_empty() || is_comment(last))
+    {
+        lines = rest;
+    }
+    lines
 }
 
 fn without_version(url: &str) -> &str {

@@ -74,8 +74,11 @@ impl Omission {
 }
 
 pub(super) enum Input {
-    /// The entries of a HAR or an .http file, and their number.
-    Listed(std::vec::IntoIter<Entry>, usize),
+    /// The entries of a HAR or an .http file.
+    Listed {
+        remaining: std::vec::IntoIter<Entry>,
+        total: usize,
+    },
     Log(AccessLog),
 }
 
@@ -94,16 +97,18 @@ impl Input {
             Box::new(file)
         };
         let (sample, mut reader) = sampled(source).context(&unreadable)?;
+        // This is the first byte of a gzip file.
         if sample.starts_with('\u{1f}') {
             return Err(failure!("{name} is compressed").help("unpack it first"));
         }
 
         let is_http_file = files::has_extension(path, &["http", "rest"]);
+        // An .http file may begin with a `{{variable}}`.
         let is_json =
             sample.trim_start().starts_with('{') && !sample.trim_start().starts_with("{{");
-        let entries = if is_json && sample.contains("\"log\"") && sample.contains("\"entries\"")
-            || files::has_extension(path, &["har"])
-        {
+        let looks_like_har =
+            is_json && sample.contains("\"log\"") && sample.contains("\"entries\"");
+        let entries = if looks_like_har || files::has_extension(path, &["har"]) {
             har::read(reader).context(format_args!("{name} is no valid HAR file"))?
         } else if !is_http_file && access_log::has_request(&sample) {
             return Ok(Self::Log(AccessLog::new(reader, size)));
@@ -117,13 +122,13 @@ impl Input {
         if entries.is_empty() {
             return Err(failure!("{name} has no requests").help(FORMATS));
         }
-        let count = entries.len();
-        Ok(Self::Listed(entries.into_iter(), count))
+        let total = entries.len();
+        Ok(Self::Listed { remaining: entries.into_iter(), total })
     }
 
     pub(super) fn next(&mut self) -> Result<Option<Entry>> {
         match self {
-            Self::Listed(entries, _) => Ok(entries.next()),
+            Self::Listed { remaining, .. } => Ok(remaining.next()),
             Self::Log(log) => log.next().context("can't read the log"),
         }
     }
@@ -131,7 +136,7 @@ impl Input {
     /// Returns the part of the file that has been read, unless it is a pipe.
     pub(super) fn percent_read(&self) -> Option<u64> {
         match self {
-            Self::Listed(rest, count) => Some((100 - 100 * rest.len() / count) as u64),
+            Self::Listed { remaining, total } => Some((100 - 100 * remaining.len() / total) as u64),
             Self::Log(log) => log.percent_read(),
         }
     }

@@ -39,23 +39,19 @@ impl<'a> Variables<'a> {
         let mut text = text.to_owned();
         let mut searched = 0;
         for _ in 0..MAX_REPLACEMENTS {
-            let Some(start) = text[searched..].find("{{").map(|at| searched + at) else {
-                return Ok(text);
-            };
+            let Some(offset) = text[searched..].find("{{") else { return Ok(text) };
+            let start = searched + offset;
             let Some(length) = text[start..].find("}}") else { return Ok(text) };
-            let name = text[start + 2..start + length].trim();
+            let end = start + length + "}}".len();
+            let name = text[start + "{{".len()..start + length].trim();
 
-            let before = text[..start].split_once("://").map_or(&text[..start], |(_, rest)| rest);
-            // In `{{base}}books`, nothing shows where the host ends.
-            let after = &text[start + length + 2..];
-            let ends_clearly = after.starts_with(['/', '?', ':', '.', '-']);
-            let is_in_host = is_url && !before.contains(['/', '?']) && ends_clearly;
             let value = match self.value(name) {
                 Some(value) => value,
-                None if is_in_host => "host".to_owned(),
+                None if is_url && is_in_host(&text[..start], &text[end..]) => "host".to_owned(),
                 None => return Err(Unknown(name.to_owned())),
             };
-            text.replace_range(start..start + length + 2, &value);
+            text.replace_range(start..end, &value);
+            // The value may have variables too.
             searched = start;
         }
         Err(Unknown("a variable that contains itself".to_owned()))
@@ -71,6 +67,14 @@ impl<'a> Variables<'a> {
             _ => (*self.0.get(name)?).to_owned(),
         })
     }
+}
+
+/// Whether a variable with these texts before and after it is in the host of a URL.
+fn is_in_host(before: &str, after: &str) -> bool {
+    let after_scheme = before.split_once("://").map_or(before, |(_, rest)| rest);
+    // In `{{base}}books`, nothing shows where the host ends.
+    let ends_clearly = after.starts_with(['/', '?', ':', '.', '-']);
+    !after_scheme.contains(['/', '?']) && ends_clearly
 }
 
 /// Returns a random UUID of version 4.

@@ -8,42 +8,54 @@ mod types;
 use doudou_build::Severity;
 use doudou_build::tooling::Proto;
 use heck::ToUpperCamelCase;
-use protox::prost_reflect::{Kind, MethodDescriptor, ServiceDescriptor};
+use protox::prost_reflect::{MethodDescriptor, ServiceDescriptor};
 
 use crate::files;
 use crate::outcome::{Context, Result};
 use crate::project::{Declared, ProtoFile};
-use types::{Comparison, Direction};
+use types::Comparison;
 
-/// Returns each breaking change, which begins with its file, and whether it concerns the public API.
-pub(super) fn changes(old: &[Declared], new: &[Declared]) -> Result<Vec<(String, bool)>> {
+/// A change that breaks gRPC callers.
+pub(super) struct BreakingChange {
+    pub(super) message: String,
+    /// Whether it concerns the public API.
+    pub(super) is_public: bool,
+}
+
+/// Returns the breaking changes. Each message begins with its file.
+pub(super) fn changes(old: &[Declared], new: &[Declared]) -> Result<Vec<BreakingChange>> {
     let mut changes = Vec::new();
     if with_files(old).next().is_none() {
         return Ok(changes);
     }
+
     let mut served = Vec::new();
     for (declared, file) in with_files(new) {
-        let mut found = Vec::new();
+        let mut diagnostics = Vec::new();
         if let Some(proto) =
-            Proto::new(&declared.model, &file.root, &file.name, &file.read()?, &mut found)
+            Proto::new(&declared.model, &file.root, &file.name, &file.read()?, &mut diagnostics)
         {
             served.extend(compile(file, &proto.text)?);
         }
-        for error in found.iter().filter(|own| own.severity == Severity::Error) {
+        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.severity == Severity::Error);
+        for error in errors {
             let location = declared.diagnostics.locate(error.primary.0);
-            changes.push((format!("{location}: {}", error.message), false));
+            let message = format!("{location}: {}", error.message);
+            changes.push(BreakingChange { message, is_public: false });
         }
     }
     // The generator has refused a change, so there is no file to compare with.
     if !changes.is_empty() {
         return Ok(changes);
     }
+
     for (declared, file) in with_files(old) {
         let text = file.read()?;
         let Some(service) = compile(file, &text)? else { continue };
-        let found = compare(declared, &text, &service, &served).into_iter();
-        let name = file.name.display();
-        changes.extend(found.map(|(change, is_public)| (format!("{name}: {change}"), is_public)));
+        for mut change in compare(declared, &text, &service, &served) {
+            change.message = format!("{}: {}", file.name.display(), change.message);
+            changes.push(change);
+        }
     }
     Ok(changes)
 }
@@ -63,42 +75,45 @@ fn compile(file: &ProtoFile, text: &str) -> Result<Option<ServiceDescriptor>> {
     Ok(pool.services().next())
 }
 
+/// Compares the service `old` with the one of its name in `served`. `declared` is its source, and
+/// `text` its `.proto` file.
 fn compare(
     declared: &Declared,
     text: &str,
     old: &ServiceDescriptor,
     served: &[ServiceDescriptor],
-) -> Vec<(String, bool)> {
-    let is_public = |rpc: &MethodDescriptor| {
-        let mut methods = declared.model.methods.iter();
-        methods.any(|method| method.is_exposed() && method.name.to_upper_camel_case() == rpc.name())
-    };
+) -> Vec<BreakingChange> {
     let mut rpcs: Vec<_> = old.methods().collect();
     let Some(new) = served.iter().find(|new| new.full_name() == old.full_name()) else {
-        let change = format!("the gRPC service `{}` was removed or renamed", old.full_name());
-        return vec![(change, rpcs.iter().any(is_public))];
+        let message = format!("the gRPC service `{}` was removed or renamed", old.full_name());
+        let is_public = rpcs.iter().any(|rpc| is_exposed(declared, rpc));
+        return vec![BreakingChange { message, is_public }];
     };
-    // A change is reported once, with the first method that reaches it.
-    rpcs.sort_by_key(|rpc| !is_public(rpc));
+
+    // A change is reported once, with the first method that reaches it. So public ones come first.
+    rpcs.sort_by_key(|rpc| !is_exposed(declared, rpc));
     let mut comparison = Comparison::new(text);
-    let mut changes = Vec::<(String, bool)>::new();
-    for old in rpcs {
-        let name = old.name();
-        let found = match new.methods().find(|new| new.name() == name) {
+    let mut changes = Vec::<BreakingChange>::new();
+    for old_rpc in rpcs {
+        let name = old_rpc.name();
+        let messages = match new.methods().find(|new_rpc| new_rpc.name() == name) {
             None => vec![format!("the rpc `{name}` was removed or renamed")],
-            Some(new) if new.is_server_streaming() != old.is_server_streaming() => {
+            Some(new_rpc) if new_rpc.is_server_streaming() != old_rpc.is_server_streaming() => {
                 vec![format!("the rpc `{name}` changes between one response and a stream")]
             }
-            Some(new) => comparison.walk(vec![
-                ([old.output(), new.output()].map(Kind::Message), Direction::Response),
-                ([old.input(), new.input()].map(Kind::Message), Direction::Request),
-            ]),
+            Some(new_rpc) => comparison.rpc(&old_rpc, &new_rpc),
         };
-        for change in found {
-            if changes.iter().all(|(known, _)| *known != change) {
-                changes.push((change, is_public(&old)));
+        for message in messages {
+            if !changes.iter().any(|known| known.message == message) {
+                changes.push(BreakingChange { message, is_public: is_exposed(declared, &old_rpc) });
             }
         }
     }
     changes
+}
+
+/// Whether the method of an rpc has `#[expose]`.
+fn is_exposed(declared: &Declared, rpc: &MethodDescriptor) -> bool {
+    let mut methods = declared.model.methods.iter();
+    methods.any(|method| method.is_exposed() && method.name.to_upper_camel_case() == rpc.name())
 }

@@ -10,7 +10,7 @@ use doudou_text::dotenv::{Files, process};
 
 use crate::origin::Origin;
 use crate::outcome::{Outcome, Result, failure};
-use crate::project::{CrateSource, Package, Workspace};
+use crate::project::{CrateSource, Dependency, Package, Workspace};
 use crate::{files, output, port, production, tools};
 
 pub(crate) fn doctor() -> Outcome {
@@ -33,28 +33,41 @@ pub(crate) fn doctor() -> Outcome {
             Err(failure) => checks.push(Err(failure)),
         }
     }
+
     for check in &checks {
-        match check {
-            Ok(text) => output::line(format_args!("ok       {text}")),
-            Err(failure) => {
-                output::bold(format_args!("problem  {}", failure.message));
-                failure.help.iter().for_each(|help| output::line(format_args!("         {help}")));
+        print_check(check);
+    }
+    for text in &warnings {
+        output::line(format_args!("warning  {text}"));
+    }
+    print_optional_tool("diff", &["git"]);
+    print_optional_tool("push", &["docker", "podman"]);
+    print_optional_tool("deploy", &["kubectl"]);
+    Outcome::found_if(checks.iter().any(Result::is_err))
+}
+
+fn print_check(check: &Result<String>) {
+    match check {
+        Ok(text) => output::line(format_args!("ok       {text}")),
+        Err(failure) => {
+            output::bold(format_args!("problem  {}", failure.message));
+            if let Some(help) = &failure.help {
+                output::line(format_args!("         {help}"));
             }
         }
     }
-    warnings.iter().for_each(|text| output::line(format_args!("warning  {text}")));
-    let optional =
-        [(&["git"][..], "diff"), (&["docker", "podman"], "push"), (&["kubectl"], "deploy")];
-    for (programs, command) in optional {
-        if let Some(program) = programs.iter().find(|program| is_on_path(program)) {
-            output::line(format_args!("ok       {program}"));
-        } else {
-            let program = programs[0];
-            let page = tools::install_page(programs[0]).unwrap_or_default();
-            output::line(format_args!("missing  {program}, for `doudou {command}`: {page}"));
-        }
+}
+
+/// Prints which of the alternative `programs` for a command is installed, or else where to get the
+/// first of them.
+fn print_optional_tool(command: &str, programs: &[&str]) {
+    if let Some(program) = programs.iter().find(|program| is_on_path(program)) {
+        output::line(format_args!("ok       {program}"));
+    } else {
+        let program = programs[0];
+        let page = tools::install_page(program).unwrap_or_default();
+        output::line(format_args!("missing  {program}, for `doudou {command}`: {page}"));
     }
-    Outcome::found_if(checks.iter().any(Result::is_err))
 }
 
 fn is_on_path(program: &str) -> bool {
@@ -75,33 +88,38 @@ fn toolchain() -> Result<String> {
 }
 
 fn c_compiler() -> Result<String> {
-    is_on_path("cc").then(|| "cc".to_owned()).ok_or_else(|| {
-        failure!("`cc` is missing; it links programs and compiles SQLite")
-            .help("Debian: apt-get install gcc libc6-dev; macOS: xcode-select --install")
-    })
+    if !is_on_path("cc") {
+        return Err(failure!("`cc` is missing; it links programs and compiles SQLite")
+            .help("Debian: apt-get install gcc libc6-dev; macOS: xcode-select --install"));
+    }
+    Ok("cc".to_owned())
 }
 
 /// Checks that the package's doudou crates have the same source as this command.
 fn versions(workspace: &Workspace, package: &Package) -> Result<String> {
-    let own = Origin::of_command()?;
+    let command_origin = Origin::of_command()?;
     let lock = fs::read_to_string(workspace.root.join("Cargo.lock")).unwrap_or_default();
     for dependency in package.doudou_crates() {
-        // The lock file adds the commit to a git source.
-        let locked = dependency.source.as_ref().and_then(|source| {
-            Origin::of_source_id(lock.split('"').find(|id| id.starts_with(&format!("{source}#")))?)
-        });
+        let locked = locked_origin(dependency, &lock);
         let package = &package.name;
         let name = &dependency.name;
         let Some(origin) = locked.or_else(|| dependency.origin()) else {
             return Err(failure!("{package}: {name} is in a checkout that this machine lacks")
                 .help("name the repository of doudou for all machines: doudou source URL#COMMIT"));
         };
-        if !origin.is_same(&own) {
+        if !origin.is_same(&command_origin) {
             return Err(failure!("{package}: {name} and this command have different sources")
                 .help(format!("install the project's command: {}", origin.install_command())));
         }
     }
     Ok(format!("{}: the doudou crates and this command have the same source", package.name))
+}
+
+/// Returns a dependency's git source as the text of Cargo.lock has it, which adds the commit.
+fn locked_origin(dependency: &Dependency, lock: &str) -> Option<Origin> {
+    let prefix = format!("{}#", dependency.source.as_ref()?);
+    let source_id = lock.split('"').find(|text| text.starts_with(&prefix))?;
+    Origin::of_source_id(source_id)
 }
 
 fn settings(package: &Package) -> Result<String> {
@@ -129,11 +147,22 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
     };
     let name = &package.name;
     let chosen = package.in_folder(choose).ok()?;
-    let Chosen { target, origin, conflict, other_port, .. } =
-        chosen.map_err(|error| warnings.push(format!("{name}: {error}"))).ok()?;
-    if let Some(conflict) = conflict.as_ref().filter(|_| package.has_edition()) {
+    let Chosen { target, origin, conflict, other_port, .. } = match chosen {
+        Ok(chosen) => chosen,
+        Err(error) => {
+            warnings.push(format!("{name}: {error}"));
+            return None;
+        }
+    };
+
+    // With the edition, a conflict keeps the service from running.
+    if let Some(conflict) = &conflict
+        && package.has_edition()
+    {
         return Some(Err(failure!("{name}: {conflict}")));
     }
-    warnings.extend(conflict.or(other_port).map(|conflict| format!("{name}: {conflict}")));
+    if let Some(warning) = conflict.or(other_port) {
+        warnings.push(format!("{name}: {warning}"));
+    }
     Some(Ok(format!("{name}: the database is {target}, from {origin}")))
 }

@@ -36,7 +36,7 @@ fn env_files(folder: &Path) -> BTreeSet<PathBuf> {
 }
 
 fn warning(file: &Path) -> Option<String> {
-    // What the file takes from the environment isn't in the file.
+    // Expand no variables of the environment, because their values aren't in the file.
     let entries = Files::of_file(file, &|_| None).entries;
     let secrets = entries.iter().filter(|(name, entry)| is_secret(name, entry));
     let names = output::list(secrets.map(|(name, _)| name));
@@ -61,19 +61,26 @@ fn warning(file: &Path) -> Option<String> {
 
 fn is_secret(name: &str, entry: &Entry) -> bool {
     let value = &entry.value;
+    let has_empty_password = value.contains(":@");
+    // Such a value has no secret, or takes it from another variable or another file.
     let is_elsewhere = value.is_empty()
         || entry.is_truncated
-        || value.contains(":@")
+        || has_empty_password
         || entry.file.with_file_name(value).is_file();
     let is_public =
         PUBLIC_PEM.iter().any(|start| value.starts_with(start)) && !value.contains("PRIVATE KEY");
     if is_elsewhere || is_public {
         return false;
     }
-    // A deployment hides these by their names alone. A warning needs a reason in the value.
-    let is_weak_name = name.ends_with("DATABASE_URL")
-        || name.ends_with("_KEY") && !is_secret_name(name) && value.len() < SHORTEST_KEY;
-    is_confidential(if is_weak_name { "" } else { name }, value)
+
+    // A deployment hides these variables because of their names alone. Here, only a value that
+    // looks like a secret causes a warning.
+    let is_short_key =
+        name.ends_with("_KEY") && !is_secret_name(name) && value.len() < SHORTEST_KEY;
+    if name.ends_with("DATABASE_URL") || is_short_key {
+        return is_confidential("", value);
+    }
+    is_confidential(name, value)
 }
 
 /// Returns the exit code of a git command about a file, or `None` without git.

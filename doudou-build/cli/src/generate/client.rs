@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use doudou_build::tooling::OtherPackage;
 use doudou_link::tooling::{Client, Purpose, STRICT_MOCKS, has_strict_mocks};
 use quote::quote;
+use toml_edit::Item;
 
 use crate::files::TextFile;
 use crate::origin::Origin;
@@ -32,7 +33,8 @@ pub(crate) fn name(service: &Package) -> String {
 /// Returns the client crate that `doudou link` made for a service.
 pub(crate) fn linked<'a>(workspace: &'a Workspace, service: &Package) -> Option<&'a Package> {
     let client = workspace.packages.iter().find(|package| package.name == name(service))?;
-    client.dependencies.iter().any(|dependency| dependency.name == GENERATOR).then_some(client)
+    let is_linked = client.dependencies.iter().any(|dependency| dependency.name == GENERATOR);
+    if is_linked { Some(client) } else { None }
 }
 
 fn is_generated(path: &Path) -> bool {
@@ -58,8 +60,8 @@ pub(super) fn copy(
     }
     let manifest_path = folder.join("Cargo.toml");
     let library_path = folder.join("src/lib.rs");
-    let own_manifest = manifest_path.exists() && !is_generated(&manifest_path);
-    if (own_manifest || library_path.exists()) && !is_generated(&library_path) {
+    let has_handwritten_manifest = manifest_path.exists() && !is_generated(&manifest_path);
+    if (has_handwritten_manifest || library_path.exists()) && !is_generated(&library_path) {
         return Err(failure!("{} contains another crate", files::shown(folder))
             .help("choose another folder"));
     }
@@ -76,7 +78,7 @@ pub(super) fn copy(
     // Otherwise `cargo fmt` would change the file, and `--check` would fail.
     let header = format!("// {MARKER}. Don't edit.\n#![cfg_attr(rustfmt, rustfmt_skip)]\n");
     let mut files = vec![(library_path, header + &library)];
-    if !own_manifest {
+    if !has_handwritten_manifest {
         let version = format!("version = {}", quoted(&package.version));
         files.push((manifest_path, manifest(package, &client, folder, &version, is_member)?));
     }
@@ -90,19 +92,15 @@ pub(crate) fn link(
     package: &Package,
     folder: &Path,
 ) -> Result<(Client, Files)> {
-    let strict_mocks = linked(workspace, package).is_none() || has_strict_mocks(folder);
+    let is_new = linked(workspace, package).is_none();
+    let strict_mocks = is_new || has_strict_mocks(folder);
     let client = generate(package, Purpose::Link { strict_mocks })?;
-    let root = TextFile::read(&workspace.root.join("Cargo.toml"))?.parse_toml()?;
-    let declared =
-        root.get("workspace").and_then(|workspace| workspace.get("dependencies")?.get(GENERATOR));
-    let generator = match (declared, package.doudou_crates().find_map(Dependency::origin)) {
-        (Some(_), _) => "workspace = true".to_owned(),
-        (None, origin) => {
-            origin.map_or_else(Origin::for_projects, Ok)?.keys(GENERATOR, folder).join(", ")
-        }
-    };
+
+    let generator = generator_keys(workspace, package, folder)?;
     let mut extra = "publish = false".to_owned();
-    extra.extend(strict_mocks.then(|| format!("\nmetadata.doudou.{STRICT_MOCKS} = true")));
+    if strict_mocks {
+        extra += &format!("\nmetadata.doudou.{STRICT_MOCKS} = true");
+    }
     let manifest = manifest(package, &client, folder, &extra, true)?
         + &format!("\n[build-dependencies]\n{GENERATOR} = {{ {generator} }}\n");
     let values = [
@@ -114,8 +112,9 @@ pub(crate) fn link(
         (folder.join("build.rs"), fill(template!("link/build.rs.in"), &values)),
         (folder.join("src/lib.rs"), fill(template!("link/lib.rs.in"), &values)),
     ];
+
     let is_free = |path: &Path| !path.exists() || is_generated(path);
-    if linked(workspace, package).is_none() && !files.iter().all(|(path, _)| is_free(path)) {
+    if is_new && !files.iter().all(|(path, _)| is_free(path)) {
         return Err(failure!("{} contains another crate", files::shown(folder)).help(format!(
             "the client `{}` belongs there: move or rename that crate",
             name(package)
@@ -123,6 +122,21 @@ pub(crate) fn link(
     }
     files.retain(|(path, _)| is_free(path));
     Ok((client, files))
+}
+
+/// Returns the keys of the dependency on [`GENERATOR`], for a linked crate in `folder`.
+fn generator_keys(workspace: &Workspace, package: &Package, folder: &Path) -> Result<String> {
+    let root = TextFile::read(&workspace.root.join("Cargo.toml"))?.parse_toml()?;
+    let declared =
+        root.get("workspace").and_then(|workspace| workspace.get("dependencies")?.get(GENERATOR));
+    if declared.is_some() {
+        return Ok("workspace = true".to_owned());
+    }
+    let origin = match package.doudou_crates().find_map(Dependency::origin) {
+        Some(origin) => origin,
+        None => Origin::for_projects()?,
+    };
+    Ok(origin.keys(GENERATOR, folder).join(", "))
 }
 
 fn generate(package: &Package, purpose: Purpose<'_>) -> Result<Client> {
@@ -149,26 +163,26 @@ fn manifest(
         .collect();
     // A crate may be listed for several targets.
     needed.dedup_by_key(|dependency| dependency.identifier());
-    let line = |dependency: &Dependency| {
+
+    let mut lines = String::new();
+    for dependency in needed {
         let key = dependency.rename.as_ref().unwrap_or(&dependency.name);
         let entry = manifest::dependency(&written, key);
-        let keys = match entry.filter(|entry| is_member && manifest::is_inherited(entry)) {
-            Some(_) => vec!["workspace = true".to_owned()],
-            None => source_keys(
-                dependency,
-                entry.and_then(|entry| entry.get("registry")?.as_str()),
-                folder,
-            ),
+        let mut keys = if is_member && entry.is_some_and(manifest::is_inherited) {
+            vec!["workspace = true".to_owned()]
+        } else {
+            let registry = entry.and_then(|entry| entry.get("registry")).and_then(Item::as_str);
+            source_keys(dependency, registry, folder)
         };
-        format!("{key} = {{ {} }}\n", [keys, features(dependency)].concat().join(", "))
-    };
+        keys.extend(features(dependency));
+        lines += &format!("{key} = {{ {} }}\n", keys.join(", "));
+    }
     Ok(format!(
         "# {MARKER}. Remove this line to maintain the file yourself.\n\
          [package]\nname = \"{}\"\n{extra}\nedition = \"{}\"\n\n\
-         [lib]\ndoctest = false\n\n[dependencies]\n{}",
+         [lib]\ndoctest = false\n\n[dependencies]\n{lines}",
         name(package),
         declarations.edition,
-        needed.into_iter().map(line).collect::<String>(),
     ))
 }
 
@@ -179,8 +193,10 @@ fn source_keys(dependency: &Dependency, registry: Option<&str>, folder: &Path) -
         .source
         .as_ref()
         .and_then(|source| url::Url::parse(source.strip_prefix("git+")?).ok());
-    let mut keys: Vec<_> =
-        dependency.rename.iter().map(|_| pair("package", &dependency.name)).collect();
+    let mut keys = Vec::new();
+    if dependency.rename.is_some() {
+        keys.push(pair("package", &dependency.name));
+    }
     if let Some(path) = &dependency.path {
         keys.push(pair("path", &files::relative(path, folder)));
     } else if let Some(url) = git {
@@ -197,11 +213,11 @@ fn source_keys(dependency: &Dependency, registry: Option<&str>, folder: &Path) -
 }
 
 /// Returns the key `features`, if the client needs any.
-fn features(dependency: &Dependency) -> Vec<String> {
+fn features(dependency: &Dependency) -> Option<String> {
     let is_needed = |feature: &&String| {
         dependency.name != "doudou-rt" || ["client-tls", "identity"].contains(&feature.as_str())
     };
     let list =
         output::list(dependency.features.iter().filter(is_needed).map(|feature| quoted(feature)));
-    (!list.is_empty()).then(|| format!("features = [{list}]")).into_iter().collect()
+    if list.is_empty() { None } else { Some(format!("features = [{list}]")) }
 }

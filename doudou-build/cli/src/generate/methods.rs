@@ -4,7 +4,7 @@ use doudou_build::model::Service;
 use doudou_build::syntax::{hold, ident_text, segments_of};
 use quote::ToTokens;
 use syn::spanned::Spanned;
-use syn::{ImplItem, Item, ItemImpl, Signature, TraitItem, TraitItemFn, Type};
+use syn::{ImplItem, Item, ItemImpl, ItemTrait, Signature, TraitItem, TraitItemFn, Type};
 
 use super::signature::{self, Written};
 use super::tree::{Crates, Definition, Scope};
@@ -32,39 +32,32 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
     if file.text != crates.text(scope) {
         return Err(failure!("{path} changed while it was being read").help("try again"));
     }
-    let line = |signature: &Signature| signature.ident.span().start().line;
-    let mut missing: Vec<&TraitItemFn> = declaration
-        .items
-        .iter()
-        .filter_map(|item| match item {
-            TraitItem::Fn(method) if hold(&method.attrs) => Some(method),
-            _ => None,
-        })
-        .collect();
 
+    // The loop below removes each method that is implemented.
+    let mut missing = enabled_methods(&declaration);
     let mut report = Vec::new();
     for item in &block.items {
-        let own = match item {
+        let implemented = match item {
             ImplItem::Fn(method) if hold(&method.attrs) => &method.sig,
             _ => continue,
         };
-        let subject = format!("{path}:{}  {}", line(own), own.ident);
-        let Some(index) = missing.iter().position(|method| method.sig.ident == own.ident) else {
+        let subject = format!("{path}:{}  {}", line_of(implemented), implemented.ident);
+        let position = missing.iter().position(|method| method.sig.ident == implemented.ident);
+        let Some(position) = position else {
             report.push(format!("{subject} is not in {trait_path}; rename or remove it"));
             continue;
         };
-        let declared = &missing.remove(index).sig;
-        if !signature::same(&mut crates, [(home, declared), (scope, own)]) {
-            report.extend([
-                format!(
-                    "{subject} differs from {trait_path}:{}; change it by hand:",
-                    line(declared)
-                ),
-                format!("    - {}", Written::new(&mut crates, own, scope, scope).on_one_line()),
-                format!("    + {}", Written::new(&mut crates, declared, home, scope).on_one_line()),
-            ]);
+        let declared = &missing.remove(position).sig;
+        if !signature::same(&mut crates, [(home, declared), (scope, implemented)]) {
+            let line = line_of(declared);
+            let actual = Written::new(&mut crates, implemented, scope, scope);
+            let expected = Written::new(&mut crates, declared, home, scope);
+            report.push(format!("{subject} differs from {trait_path}:{line}; change it by hand:"));
+            report.push(format!("    - {}", actual.on_one_line()));
+            report.push(format!("    + {}", expected.on_one_line()));
         }
     }
+
     missing.retain(|method| method.default.is_none());
     if !missing.is_empty() && block.items.iter().any(|item| matches!(item, ImplItem::Macro(_))) {
         output::note(format_args!("{path}: no methods added, because a macro may define them"));
@@ -73,7 +66,8 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
             .iter()
             .map(|method| (*method, Written::new(&mut crates, &method.sig, home, scope)))
             .collect();
-        for (method, line) in missing.iter().zip(append(&mut file, &block, &stubs)) {
+        let line_numbers = append(&mut file, &block, &stubs);
+        for (method, line) in missing.iter().zip(line_numbers) {
             report.push(if arguments.check {
                 format!("{path}  lacks {}", method.sig.ident)
             } else {
@@ -81,11 +75,25 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
             });
         }
     }
+
     if !arguments.check {
         file.save()?;
     }
     report.iter().for_each(output::line);
     Ok(!report.is_empty())
+}
+
+/// Returns the methods of a trait that no `#[cfg]` disables.
+fn enabled_methods(declaration: &ItemTrait) -> Vec<&TraitItemFn> {
+    let methods = declaration.items.iter().filter_map(|item| match item {
+        TraitItem::Fn(method) if hold(&method.attrs) => Some(method),
+        _ => None,
+    });
+    methods.collect()
+}
+
+fn line_of(signature: &Signature) -> usize {
+    signature.ident.span().start().line
 }
 
 /// Returns the `impl` blocks of a service's trait, which is declared in `home`.
@@ -114,66 +122,94 @@ pub(crate) fn implementations(
 
 /// Chooses the implementation. A run that writes a document or a client needs none.
 fn choose(
-    mut found: Vec<(Scope, ItemImpl)>,
+    mut candidates: Vec<(Scope, ItemImpl)>,
     service: &Service,
     arguments: &Generate,
 ) -> Result<Option<(Scope, ItemImpl)>> {
-    let type_name = |(_, block): &(Scope, ItemImpl)| match &*block.self_ty {
-        Type::Path(ty) => segments_of(&ty.path).pop().unwrap_or_default(),
-        other => other.to_token_stream().to_string(),
-    };
     let name = &service.name;
     let wanted = arguments.implementation.as_deref();
-    found.retain(|implementation| wanted.is_none_or(|wanted| type_name(implementation) == wanted));
-    match found.len() {
-        0 if wanted.is_none() && (arguments.doc.is_some() || arguments.client.is_some()) => {
-            Ok(None)
-        }
+    if let Some(wanted) = wanted {
+        candidates.retain(|(_, block)| type_name(block) == wanted);
+    }
+
+    let writes_other_files = arguments.doc.is_some() || arguments.client.is_some();
+    match candidates.len() {
+        0 if wanted.is_none() && writes_other_files => Ok(None),
         0 => Err(failure!("found no `impl {name} for {}`", wanted.unwrap_or("…")).help(format!(
             "add `impl {name} for {} {{}}`, then try again",
             wanted.unwrap_or("App")
         ))),
-        1 => Ok(found.pop()),
+        1 => Ok(candidates.pop()),
         _ => Err(failure!("`{name}` has several implementations").help(format!(
             "choose one with --impl: {}",
-            output::list(found.iter().map(type_name))
+            output::list(candidates.iter().map(|(_, block)| type_name(block)))
         ))),
     }
 }
 
-/// Inserts methods before the closing brace, in the block's indentation. Returns their lines.
+/// Returns the name by which `--impl` chooses an implementation.
+fn type_name(block: &ItemImpl) -> String {
+    match &*block.self_ty {
+        Type::Path(ty) => segments_of(&ty.path).pop().unwrap_or_default(),
+        other => other.to_token_stream().to_string(),
+    }
+}
+
+/// Inserts methods before the closing brace, in the block's indentation. Returns the number of the
+/// first line of each.
 fn append(
     file: &mut TextFile,
     block: &ItemImpl,
     methods: &[(&TraitItemFn, Written)],
 ) -> Vec<usize> {
     let brace = block.brace_token.span.close();
-    let close = brace.byte_range().start;
+    let brace_offset = brace.byte_range().start;
+    // This is `None` unless the brace begins its line.
+    let brace_indent = file.indentation(brace_offset);
     let outer = file.indentation(block.span().byte_range().start).unwrap_or_default();
-    let inner =
-        block.items.first().and_then(|item| file.indentation(item.span().byte_range().start));
-    let default = if file.text.contains("\n\t") { "\t" } else { "    " };
-    let unit = inner.and_then(|inner| inner.strip_prefix(outer)).unwrap_or(default);
+    let unit = indentation_unit(file, block, outer);
 
     let mut lines = Vec::new();
-    let before_brace = file.indentation(close);
-    if before_brace.is_none() {
+    if brace_indent.is_none() {
         lines.push(String::new());
     }
-    let mut numbers = Vec::new();
+    let mut line_numbers = Vec::new();
     for (method, signature) in methods {
-        if !block.items.is_empty() || !numbers.is_empty() {
+        let follows_item = !block.items.is_empty() || !line_numbers.is_empty();
+        if follows_item {
             lines.push(String::new());
         }
-        numbers.push(brace.start().line + lines.len());
+        line_numbers.push(brace.start().line + lines.len());
         let text = stub(method, signature, unit, outer.len() + unit.len());
         lines.extend(text.lines().map(|line| format!("{outer}{unit}{line}")));
     }
-    lines.push(if before_brace.is_some() { "" } else { outer }.to_owned());
-    file.insert(close - before_brace.map_or(0, str::len), &lines.join("\n"));
-    numbers
+
+    // The inserted text ends on the line of the brace, which must stay indented.
+    let offset = if let Some(indent) = brace_indent {
+        lines.push(String::new());
+        brace_offset - indent.len()
+    } else {
+        lines.push(outer.to_owned());
+        brace_offset
+    };
+    file.insert(offset, &lines.join("\n"));
+    line_numbers
 }
 
+/// Returns one level of indentation: that of the block's first item beyond `outer`, else a tab if
+/// the file uses tabs, else four spaces.
+fn indentation_unit<'a>(file: &'a TextFile, block: &ItemImpl, outer: &str) -> &'a str {
+    if let Some(first) = block.items.first()
+        && let Some(inner) = file.indentation(first.span().byte_range().start)
+        && let Some(unit) = inner.strip_prefix(outer)
+    {
+        return unit;
+    }
+    if file.text.contains("\n\t") { "\t" } else { "    " }
+}
+
+/// Returns a method whose body is `todo!`. `unit` is one level of indentation, and `column` is the
+/// width of the indentation that the method will get.
 fn stub(method: &TraitItemFn, signature: &Written, unit: &str, column: usize) -> String {
     let conditions = method.attrs.iter().filter(|attribute| attribute.path().is_ident("cfg"));
     let conditions: String =

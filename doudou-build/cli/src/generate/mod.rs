@@ -31,8 +31,10 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         let is_yaml = files::has_extension(&path, &["yaml", "yml"]);
         products.push((path, if is_yaml { service.yaml()? } else { service.document.clone() }));
     }
+    // The workspace that a copied client joins.
     let mut joining = None;
-    if let Some(target) = arguments.client.as_deref().filter(|target| typescript::is_target(target))
+    if let Some(target) = &arguments.client
+        && typescript::is_target(target)
     {
         products.extend(typescript::files(package, &services, target)?);
     } else if let Some(folder) = &arguments.client {
@@ -46,12 +48,7 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         let (_, files) = client::link(&workspace, package, linked.folder())?;
         products.extend(files);
     }
-    // Git may have converted the line breaks.
-    products.retain(|(path, text)| {
-        !(path.is_file()
-            && fs::read_to_string(path)
-                .is_ok_and(|existing| existing.replace("\r\n", "\n") == *text))
-    });
+    products.retain(|(path, text)| !is_up_to_date(path, text));
 
     let mut outdated = !products.is_empty();
     for service in &services {
@@ -65,7 +62,9 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
             output::line(format_args!("Wrote {}", files::shown(path)));
         }
     }
-    if let Some(workspace) = joining.filter(|_| !arguments.check) {
+    if let Some(workspace) = joining
+        && !arguments.check
+    {
         workspace.manifest.save()?;
     }
     for service in &services {
@@ -75,6 +74,12 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         output::line("Everything is up to date");
     }
     Ok(Outcome::found_if(outdated && arguments.check))
+}
+
+/// Whether a file has this text, apart from its line breaks, which git may have converted.
+fn is_up_to_date(path: &Path, text: &str) -> bool {
+    path.is_file()
+        && fs::read_to_string(path).is_ok_and(|existing| existing.replace("\r\n", "\n") == text)
 }
 
 /// Warns if the build would fail because of `compatible_with`, and returns whether it would.
@@ -104,18 +109,20 @@ fn check_document_path(path: &Path) -> Result<()> {
     if path == "-" || files::has_extension(path, &["rs"]) {
         return Err(failure!("can't write the document to `{}`", path.display()).help(help));
     }
-    // The text is not parsed: a document with merge conflicts may be replaced.
-    let is_document = |text: String| {
-        let bare = text.replace(['"', '\'', ' ', '\t'], "");
-        let has_key = |key| {
-            bare.split(['\n', '{', ',', '\u{feff}']).any(|fragment| fragment.starts_with(key))
-        };
-        text.trim().is_empty() || has_key("openapi:3.") && has_key("info:")
-    };
-    if path.is_file() && !fs::read_to_string(path).is_ok_and(is_document) {
+    if path.is_file() && !fs::read_to_string(path).is_ok_and(|text| is_empty_or_document(&text)) {
         return Err(
             failure!("{} exists and is not an OpenAPI document", files::shown(path)).help(help)
         );
     }
     Ok(())
+}
+
+/// Whether a text is empty, or has the keys of an OpenAPI document in JSON or YAML. The text is not
+/// parsed, so that a document with merge conflicts may be replaced.
+fn is_empty_or_document(text: &str) -> bool {
+    let bare = text.replace(['"', '\'', ' ', '\t'], "");
+    let has_key = |key: &str| {
+        bare.split(['\n', '{', ',', '\u{feff}']).any(|fragment| fragment.starts_with(key))
+    };
+    text.trim().is_empty() || (has_key("openapi:3.") && has_key("info:"))
 }

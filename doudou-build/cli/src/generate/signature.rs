@@ -6,7 +6,9 @@ use doudou_build::syntax::{hold, segments_of};
 use doudou_link::tooling::paths;
 use quote::ToTokens;
 use syn::spanned::Spanned;
-use syn::{FnArg, GenericArgument, Item, PatType, PathArguments, ReturnType, Signature, Type};
+use syn::{
+    FnArg, GenericArgument, Item, ItemType, PatType, PathArguments, ReturnType, Signature, Type,
+};
 
 use super::tree::{Crates, Definition, Scope};
 
@@ -25,6 +27,11 @@ struct Canonical {
 }
 
 impl Canonical {
+    /// Returns a type that the package doesn't declare.
+    fn external(name: &str, arguments: Vec<Self>) -> Self {
+        Self { name: name.to_owned(), scope: None, arguments }
+    }
+
     /// Whether two types are the same. A type argument that one side omits is assumed to match,
     /// because it has a default, as in `doudou_rt::Result<T>`.
     fn matches(&self, other: &Self) -> bool {
@@ -49,10 +56,14 @@ fn result(signature: &Signature) -> Option<&Type> {
 pub(super) fn same(crates: &mut Crates, both: [(Scope, &Signature); 2]) -> bool {
     let are_async = both.iter().all(|(_, signature)| signature.asyncness.is_some());
     let [one, other] = both.map(|(scope, signature)| {
-        let types = parameters(signature)
-            .map(|parameter| &*parameter.ty)
-            .chain(result(signature).filter(|_| are_async));
-        types.map(|ty| canonical(crates, scope, ty, &HashMap::new(), 0)).collect::<Vec<_>>()
+        let mut types: Vec<&Type> = parameters(signature).map(|parameter| &*parameter.ty).collect();
+        if are_async {
+            types.extend(result(signature));
+        }
+        types
+            .into_iter()
+            .map(|ty| canonical(crates, scope, ty, &HashMap::new(), 0))
+            .collect::<Vec<_>>()
     });
     one.len() == other.len() && one.iter().zip(&other).all(|(one, other)| one.matches(other))
 }
@@ -66,19 +77,19 @@ fn canonical(
     bound: &HashMap<String, Canonical>,
     depth: usize,
 ) -> Canonical {
-    let external =
-        |name: &str, arguments| Canonical { name: name.to_owned(), scope: None, arguments };
     let path = match ty {
         Type::Path(ty) => &ty.path,
         Type::Array(array) => {
-            return external("[]", vec![canonical(crates, scope, &array.elem, bound, depth)]);
+            let element = canonical(crates, scope, &array.elem, bound, depth);
+            return Canonical::external("[]", vec![element]);
         }
-        other => return external(&other.to_token_stream().to_string(), Vec::new()),
+        other => return Canonical::external(&other.to_token_stream().to_string(), Vec::new()),
     };
     let segments = segments_of(path);
     if let Some(argument) = bound.get(&segments.join("::")) {
         return argument.clone();
     }
+
     let mut arguments = Vec::new();
     if let Some(PathArguments::AngleBracketed(list)) =
         path.segments.last().map(|segment| &segment.arguments)
@@ -89,39 +100,47 @@ fn canonical(
             }
         }
     }
+
     let (scope, item) = match crates.resolve(scope, &segments) {
         Definition::Item(scope, index) => (scope, crates.item(scope, index)),
         Definition::Extern(path) => {
             if path == ["doudou_rt", "Result"] && arguments.len() == 1 {
-                arguments.push(external("Error", Vec::new()));
+                arguments.push(Canonical::external("Error", Vec::new()));
             }
-            return external(path.last().map_or("", String::as_str), arguments);
+            return Canonical::external(path.last().map_or("", String::as_str), arguments);
         }
     };
     let name = match &*item {
         Item::Type(alias) if depth < MAX_ALIAS_DEPTH => {
-            let mut given = arguments.into_iter();
-            let mut bound = HashMap::new();
-            for parameter in alias.generics.type_params() {
-                let default = || {
-                    Some(canonical(
-                        crates,
-                        scope,
-                        &parameter.default.as_ref()?.1,
-                        &bound,
-                        depth + 1,
-                    ))
-                };
-                let argument = given.next().or_else(default);
-                bound.extend(argument.map(|argument| (parameter.ident.to_string(), argument)));
-            }
-            return canonical(crates, scope, &alias.ty, &bound, depth + 1);
+            return expand_alias(crates, scope, alias, arguments, depth + 1);
         }
         Item::Struct(item) => item.ident.to_string(),
         Item::Enum(item) => item.ident.to_string(),
         _ => String::new(),
     };
     Canonical { name, scope: Some(scope), arguments }
+}
+
+/// Resolves the type that an alias in `scope` stands for. A type parameter without an argument gets
+/// its default.
+fn expand_alias(
+    crates: &mut Crates,
+    scope: Scope,
+    alias: &ItemType,
+    arguments: Vec<Canonical>,
+    depth: usize,
+) -> Canonical {
+    let mut given = arguments.into_iter();
+    let mut bound = HashMap::new();
+    for parameter in alias.generics.type_params() {
+        let argument = match (given.next(), &parameter.default) {
+            (Some(argument), _) => argument,
+            (None, Some((_, default))) => canonical(crates, scope, default, &bound, depth),
+            (None, None) => continue,
+        };
+        bound.insert(parameter.ident.to_string(), argument);
+    }
+    canonical(crates, scope, &alias.ty, &bound, depth)
 }
 
 /// A signature as text, without attributes.
@@ -139,8 +158,8 @@ impl Written {
             list.push(format!("{}: {}", pat.to_token_stream(), move_type(crates, ty, from, to)));
         }
         let result = result(signature).map(|ty| format!(" -> {}", move_type(crates, ty, from, to)));
-        let head =
-            format!("{}fn {}", signature.asyncness.map_or("", |_| "async "), signature.ident);
+        let keywords = if signature.asyncness.is_some() { "async fn" } else { "fn" };
+        let head = format!("{keywords} {}", signature.ident);
         Self { head, parameters: list, result: result.unwrap_or_default() }
     }
 
@@ -159,6 +178,7 @@ impl Written {
 fn move_type(crates: &mut Crates, ty: &Type, from: Scope, to: Scope) -> String {
     let range = ty.span().byte_range();
     let mut text = crates.text(from)[range.clone()].to_owned();
+    // Replacing from the end keeps the earlier ranges valid.
     for path in paths::find(ty.to_token_stream()).into_iter().rev() {
         let definition = crates.resolve(from, &path.segments);
         if definition != crates.resolve(to, &path.segments)

@@ -21,7 +21,7 @@ const GLOB: &str = "*";
 pub(crate) struct Crates {
     /// The module tree of each crate, before those of the crates that depend on it.
     pub(crate) trees: Vec<Modules>,
-    /// The names of the first trees in the code of the later ones.
+    /// The crate names of the libraries, which are the first trees, as the later trees spell them.
     libraries: Vec<String>,
     /// Whether the first tree is that of a package of declarations.
     has_declarations: bool,
@@ -70,9 +70,10 @@ impl Crates {
     /// Whether the root of a crate passes on a module of the separate declarations, by its name or
     /// with a glob.
     pub(crate) fn reexports(&self, tree: usize, module: &str) -> bool {
-        let Some(root) = self.root(tree).filter(|_| self.has_declarations && tree > 0) else {
+        let Some(root) = self.root(tree) else { return false };
+        if !self.has_declarations || self.is_in_declarations(root) {
             return false;
-        };
+        }
         let is_public = |item: &ItemUse| matches!(item.vis, Visibility::Public(_));
         self.imports(root, is_public).iter().any(|path| match &path[..] {
             [library, name] => *library == self.libraries[0] && (name == module || name == GLOB),
@@ -137,9 +138,9 @@ impl Crates {
         // A tree doesn't know the names that a glob imports from another crate.
         for import in self.imports(scope, |_| true) {
             let Some(module) = import.strip_suffix(&[GLOB.to_owned()]) else { continue };
-            let found = self.resolve_without_foreign_globs(scope, &[module, path].concat());
-            if matches!(found, Definition::Item(home, _) if self.is_in_declarations(home)) {
-                return found;
+            let imported = self.resolve_without_foreign_globs(scope, &[module, path].concat());
+            if matches!(imported, Definition::Item(home, _) if self.is_in_declarations(home)) {
+                return imported;
             }
         }
         definition
@@ -150,20 +151,7 @@ impl Crates {
             Some(Resolved::Item((module, index))) => {
                 Definition::Item(Scope { module, ..scope }, index)
             }
-            Some(Resolved::Extern(full)) => {
-                let mut dependencies = self.libraries.iter().take(scope.tree);
-                let library = dependencies.position(|name| full.first() == Some(name));
-                let root = library.and_then(|tree| self.root(tree)).filter(|_| full.len() > 1);
-                let Some(root) = root else { return Definition::Extern(full) };
-                let inner: Vec<_> = full[1..].iter().map(ident_text).collect();
-                match self.resolve(root, &inner) {
-                    // An item that isn't written yet keeps the name of its crate.
-                    Definition::Extern(path) if path == inner && self.is_in_declarations(root) => {
-                        Definition::Extern(full)
-                    }
-                    found => found,
-                }
-            }
+            Some(Resolved::Extern(full)) => self.resolve_extern(scope, full),
             None => match (path, self.root(0)) {
                 // After `pub use shop_api::*`, the tree doesn't know the modules of its root.
                 ([first, module, ..], Some(root))
@@ -173,6 +161,26 @@ impl Crates {
                 }
                 _ => Definition::Extern(path.to_vec()),
             },
+        }
+    }
+
+    /// Follows a path that begins with the name of a crate, if that is one of the libraries on
+    /// which the crate of `scope` depends.
+    fn resolve_extern(&mut self, scope: Scope, full: Vec<String>) -> Definition {
+        let mut dependencies = self.libraries.iter().take(scope.tree);
+        let library = dependencies.position(|name| full.first() == Some(name));
+        let root = match library.and_then(|tree| self.root(tree)) {
+            Some(root) if full.len() > 1 => root,
+            _ => return Definition::Extern(full),
+        };
+
+        let inner: Vec<_> = full[1..].iter().map(ident_text).collect();
+        match self.resolve(root, &inner) {
+            // An item that isn't written yet keeps the name of its crate.
+            Definition::Extern(path) if path == inner && self.is_in_declarations(root) => {
+                Definition::Extern(full)
+            }
+            definition => definition,
         }
     }
 
@@ -245,7 +253,7 @@ impl Crates {
         let tree = &self.trees[scope.tree];
         let is_module =
             |item: &Rc<Item>| matches!(&**item, Item::Mod(child) if child.ident == name);
-        tree.names_in_scope(scope.module).any(|own| own == name)
+        tree.names_in_scope(scope.module).any(|bound| bound == name)
             || tree.items(scope.module).iter().any(is_module)
     }
 

@@ -24,18 +24,25 @@ pub(super) fn files(
     services: &[Declared],
     target: &Path,
 ) -> Result<Vec<(PathBuf, String)>> {
-    let file = |service: &Declared, path: PathBuf| {
-        let text = doudou_build::tooling::typescript(&service.model, &path);
-        Ok((path, text.map_err(|error| failure!("{error}"))?))
-    };
-    let path = if !is_language(target) {
-        target.to_owned()
-    } else if services.iter().all(|service| service.typescript.is_none()) {
-        package.folder().join(DEFAULT_FILE)
-    } else {
-        let configured =
-            services.iter().filter_map(|service| Some((service, service.typescript.as_ref()?)));
-        return configured.map(|(service, path)| file(service, path.clone())).collect();
-    };
-    Ok(vec![file(Declared::only(services)?, path)?])
+    if !is_language(target) {
+        return Ok(vec![client_file(Declared::only(services)?, target.to_owned())?]);
+    }
+
+    let mut clients = Vec::new();
+    for service in services {
+        if let Some(path) = &service.typescript {
+            clients.push(client_file(service, path.clone())?);
+        }
+    }
+    if clients.is_empty() {
+        let path = package.folder().join(DEFAULT_FILE);
+        clients.push(client_file(Declared::only(services)?, path)?);
+    }
+    Ok(clients)
+}
+
+fn client_file(service: &Declared, path: PathBuf) -> Result<(PathBuf, String)> {
+    let text = doudou_build::tooling::typescript(&service.model, &path)
+        .map_err(|error| failure!("{error}"))?;
+    Ok((path, text))
 }

@@ -3,6 +3,7 @@
 pub(crate) mod tokens;
 mod wiring;
 
+use doudou_build::model::Service;
 use doudou_build::syntax::identifier;
 use doudou_build::tooling::OtherPackage;
 use heck::ToSnakeCase;
@@ -30,49 +31,45 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     enter_build_environment(Some(caller))?;
     let services = Declared::read(callee.folder(), arguments.service.as_deref())?;
     let model = &Declared::only(&services)?.model;
-    let service = &model.name;
 
     // All edits are prepared before the first is saved.
     let name = client::name(callee);
     let existing = workspace.packages.iter().find(|package| package.name == name);
-    let folder =
-        existing.map_or_else(|| callee.folder().join("client"), |package| package.folder().into());
+    let folder = match existing {
+        Some(package) => package.folder().to_owned(),
+        None => callee.folder().join("client"),
+    };
     let (_, mut crate_files) = client::link(&workspace, callee, &folder)?;
     crate_files.retain(|(path, text)| std::fs::read_to_string(path).ok().as_ref() != Some(text));
-    let root = membership::find(&folder)?
-        .filter(|membership| membership.root == workspace.root)
-        .ok_or_else(|| {
-            failure!("{} can't be a member of the workspace", files::shown(&folder))
-                .help("check `workspace.exclude` in the root Cargo.toml")
-        })?;
-    let mut edits = vec![root.manifest];
+    let mut root_manifest = match membership::find(&folder)? {
+        Some(membership) if membership.root == workspace.root => membership.manifest,
+        _ => {
+            return Err(failure!("{} can't be a member of the workspace", files::shown(&folder))
+                .help("check `workspace.exclude` in the root Cargo.toml"));
+        }
+    };
+
+    let mut edits = Vec::new();
     let dependency = caller
         .dependencies
         .iter()
         .find(|dependency| dependency.name == name && dependency.kind.is_none());
     if dependency.is_none() {
-        // The caller may be the workspace's root package.
-        if edits[0].path != caller.manifest_path {
-            edits.insert(0, TextFile::read(&caller.manifest_path)?);
-        }
         let path = quoted(&files::relative(&folder, caller.folder()));
-        manifest::add_lines(
-            &mut edits[0],
-            "dependencies",
-            &format!("{name} = {{ path = {path} }}"),
-        )?;
+        let line = format!("{name} = {{ path = {path} }}");
+        // The caller may be the workspace's root package.
+        if root_manifest.path == caller.manifest_path {
+            manifest::add_lines(&mut root_manifest, "dependencies", &line)?;
+        } else {
+            let mut caller_manifest = TextFile::read(&caller.manifest_path)?;
+            manifest::add_lines(&mut caller_manifest, "dependencies", &line)?;
+            edits.push(caller_manifest);
+        }
     }
+    edits.push(root_manifest);
+
     let library = dependency.map_or_else(|| name.replace('-', "_"), Dependency::identifier);
-    let source = OtherPackage::read(caller.folder());
-    let has_jobs =
-        ["jobs", "logins", "quotas", "topics"].into_iter().any(|name| caller.has_feature(name));
-    let client = Callee {
-        client: format!("{library}::{service}Client"),
-        discover: doudou_build::tooling::client_function(model, "discover"),
-        field: identifier(&service.to_snake_case()),
-        runtime: source.as_ref().map_or_else(|| "doudou_rt".to_owned(), OtherPackage::runtime),
-        outbox: has_jobs.then(|| format!("{}.{}", caller.name, service.to_snake_case())),
-    };
+    let client = describe_client(caller, model, &library);
     let mut wiring = wiring::plan(caller, &client)?;
     if let Wiring::Edits(code) = &mut wiring {
         edits.append(code);
@@ -87,23 +84,45 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         file.save()?;
         output::line(format_args!("Changed {shown}"));
     }
-    workspace.origin().iter().for_each(CrateSource::note_if_other);
+    if let Some(origin) = workspace.origin() {
+        CrateSource::note_if_other(&origin);
+    }
     explain(caller, &client, &wiring);
     Ok(Outcome::Done)
 }
 
+/// Returns the names with which the caller's code uses the client of a service. `library` is the
+/// caller's name for the client crate.
+fn describe_client(caller: &Package, service: &Service, library: &str) -> Callee {
+    let snake_name = service.name.to_snake_case();
+    let runtime = match OtherPackage::read(caller.folder()) {
+        Some(package) => package.runtime(),
+        None => "doudou_rt".to_owned(),
+    };
+    let has_jobs =
+        ["jobs", "logins", "quotas", "topics"].into_iter().any(|name| caller.has_feature(name));
+    Callee {
+        client: format!("{library}::{}Client", service.name),
+        discover: doudou_build::tooling::client_function(service, "discover"),
+        field: identifier(&snake_name),
+        runtime,
+        outbox: if has_jobs { Some(format!("{}.{snake_name}", caller.name)) } else { None },
+    }
+}
+
+/// Returns the service that a package's name or folder stands for.
 fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     // A shell completes the name of a folder with a slash.
     let folder = files::absolute(name.as_ref())?;
-    let packages = || workspace.packages.iter();
-    let found = packages()
-        .find(|package| package.name == name)
-        .or(packages().find(|package| package.folder() == folder));
-    found.map(|member| workspace.service_for(member)).ok_or_else(|| {
+    let by_name = workspace.packages.iter().find(|package| package.name == name);
+    let by_folder = workspace.packages.iter().find(|package| package.folder() == folder);
+    let Some(member) = by_name.or(by_folder) else {
         let names = output::list(workspace.services().map(|package| &package.name));
-        failure!("the workspace has no package `{name}`")
-            .help(format!("its services are: {names}. `doudou new NAME` in a workspace adds one"))
-    })
+        return Err(failure!("the workspace has no package `{name}`").help(format!(
+            "its services are: {names}. `doudou new NAME` in a workspace adds one"
+        )));
+    };
+    Ok(workspace.service_for(member))
 }
 
 fn explain(caller: &Package, callee: &Callee, wiring: &Wiring) {

@@ -47,17 +47,20 @@ pub(super) fn literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
         if !is(ident, name) || fields.delimiter() != Delimiter::Brace {
             return;
         }
+        // The name may be a return type before a body, or be part of an item or a pattern.
         let is_other_syntax = match before_path(before) {
             [.., minus, arrow] if is(minus, "-") && is(arrow, ">") => true,
             [.., last] => ["struct", "impl", "for", "let"].iter().any(|keyword| is(last, keyword)),
             [] => false,
         };
         let is_pattern = after.first().is_some_and(|next| is(next, "=") || is(next, ":"));
+        if is_other_syntax || is_pattern {
+            return;
+        }
+
         let parsed = syn::parse2::<syn::ExprStruct>(from[..2].iter().cloned().collect());
-        if !is_other_syntax
-            && !is_pattern
-            && parsed.is_ok_and(|literal| literal.dot2_token.is_none())
-        {
+        let lists_all_fields = parsed.is_ok_and(|literal| literal.dot2_token.is_none());
+        if lists_all_fields {
             found.push(Literal { name: ident.span().byte_range(), fields: Some(fields.clone()) });
         }
     });
@@ -66,11 +69,16 @@ pub(super) fn literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
 
 /// Finds a unit struct as the first argument of a function `new`, as in `ShopServer::new(App)`.
 pub(super) fn unit_literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
-    let firsts = calls(tokens, &["new"]).into_iter().filter_map(|arguments| {
-        let last = arguments.stream().into_iter().take_while(|token| !is(token, ",")).last()?;
-        is(&last, name).then(|| Literal { name: last.span().byte_range(), fields: None })
-    });
-    firsts.collect()
+    let mut found = Vec::new();
+    for arguments in calls(tokens, &["new"]) {
+        let first_argument = arguments.stream().into_iter().take_while(|token| !is(token, ","));
+        if let Some(last_token) = first_argument.last()
+            && is(&last_token, name)
+        {
+            found.push(Literal { name: last_token.span().byte_range(), fields: None });
+        }
+    }
+    found
 }
 
 /// Returns the arguments of each call that follows these tokens, such as `.` and `registry`.

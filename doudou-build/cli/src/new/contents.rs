@@ -20,6 +20,16 @@ pub(super) struct Place {
     pub(super) port: String,
 }
 
+/// The database that the workflow provides for the tests.
+#[derive(Clone, Copy)]
+pub(super) enum TestDatabase<'a> {
+    None,
+    /// The tests read the tables at `DATABASE_URL`.
+    Existing,
+    /// The tests create their databases on this server.
+    Server(&'a Server),
+}
+
 const PROJECT: &[(&str, &str)] = &[
     (".env", template!("project/env")),
     (".gitignore", template!("project/gitignore")),
@@ -85,7 +95,9 @@ pub(super) fn imported(
     });
     let import::Project { mut files, dependencies, mut metadata, root } =
         import::project(document, arguments, &names.module, &place.source, database.as_ref())?;
-    metadata.extend(tables.as_ref().map(|tables| &*tables.metadata));
+    if let Some(tables) = &tables {
+        metadata += &tables.metadata;
+    }
     let values = [
         ("package", &*names.package),
         ("metadata", &metadata),
@@ -93,18 +105,21 @@ pub(super) fn imported(
         ("profile", if place.is_member { "" } else { PROFILE }),
     ];
     files.insert("Cargo.toml".into(), fill(template!("document/Cargo.toml.in"), &values));
+
     let mut application = tables.unwrap_or_default();
     let mut settings = application.settings.clone();
     if !root.is_empty() {
-        settings.extend((!settings.is_empty()).then_some('\n'));
+        if !settings.is_empty() {
+            settings.push('\n');
+        }
         settings +=
             &format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n");
     }
-    // The management pages are below the root path too.
-    let linking =
+    // These files link to the management pages, which are below the root path too.
+    let with_links =
         [(".env", template!("project/env")), ("README.md", template!("project/README.md.in"))];
     let values = [("package", &*names.package), ("settings", &settings), ("port", &place.port)];
-    for (path, text) in fill_all(&linking, &values) {
+    for (path, text) in fill_all(&with_links, &values) {
         files.insert(path, text.replace("/go-doudou/", &format!("{root}/go-doudou/")));
     }
     application.files.extend(files);
@@ -159,9 +174,9 @@ pub(super) fn shared(binary: &str) -> Files {
 /// project's own packages, and removes the unused ones.
 pub(super) fn lock_file() -> Files {
     let tested = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", env!("DOUDOU_LOCK_FILE")));
-    let entries = tested.split("[[package]]");
+    // The entries of doudou's own packages have no source. The file's header has no name.
     let is_local = |entry: &str| entry.contains("\nname = ") && !entry.contains("\nsource = ");
-    let entries: Vec<_> = entries.filter(|entry| !is_local(entry)).collect();
+    let entries: Vec<_> = tested.split("[[package]]").filter(|entry| !is_local(entry)).collect();
     Files::from([("Cargo.lock".into(), entries.join("[[package]]"))])
 }
 
@@ -173,13 +188,19 @@ pub(super) fn workspace(name: &str, source: &CrateSource) -> Files {
     files
 }
 
-/// Returns the workflow for the root of a repository. `reads_database` says whether the tests need
-/// `DATABASE_URL`, and `server` is the one that they create their databases on.
-pub(super) fn workflow(reads_database: bool, server: Option<&Server>) -> Files {
-    let database = "        env:\n          DATABASE_URL: ${{ secrets.DATABASE_URL }} # the tests read its tables\n";
-    let services = server.map(Server::for_workflow).unwrap_or_default();
-    let values =
-        [("database", if reads_database { database } else { "" }), ("services", &services)];
+/// Returns the workflow for the root of a repository.
+pub(super) fn workflow(test_database: TestDatabase<'_>) -> Files {
+    let database = match test_database {
+        TestDatabase::Existing => {
+            "        env:\n          DATABASE_URL: ${{ secrets.DATABASE_URL }} # the tests read its tables\n"
+        }
+        TestDatabase::None | TestDatabase::Server(_) => "",
+    };
+    let services = match test_database {
+        TestDatabase::Server(server) => server.for_workflow(),
+        TestDatabase::None | TestDatabase::Existing => String::new(),
+    };
+    let values = [("database", database), ("services", &services)];
     fill_all(&[(".github/workflows/ci.yml", template!("project/ci.yml"))], &values)
 }
 
@@ -187,12 +208,20 @@ pub(super) fn workflow(reads_database: bool, server: Option<&Server>) -> Files {
 fn formatted(project: &Files) -> Option<Files> {
     let scratch = files::temporary().ok()?;
     let root = scratch.path();
-    let mut code = project.iter().filter(|(path, _)| path.ends_with(".rs"));
-    code.try_for_each(|(path, text)| files::write(&root.join(path), text)).ok()?;
+    for (path, text) in project {
+        if path.ends_with(".rs") {
+            files::write(&root.join(path), text).ok()?;
+        }
+    }
     let sources = files::rust_files(root);
     tools::capture(Command::new("rustfmt").args(["--edition", "2024"]).args(sources)).ok()?;
-    let read = |path: &String| {
-        std::fs::read_to_string(root.join(path)).unwrap_or_else(|_| project[path].clone())
-    };
-    Some(project.keys().map(|path| (path.clone(), read(path))).collect())
+
+    let mut formatted = project.clone();
+    for (path, text) in &mut formatted {
+        // Only the Rust files were written.
+        if let Ok(code) = std::fs::read_to_string(root.join(path)) {
+            *text = code;
+        }
+    }
+    Some(formatted)
 }

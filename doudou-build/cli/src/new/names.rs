@@ -42,7 +42,7 @@ impl Names {
     pub(super) fn of(folder: &Path) -> Result<Self> {
         let manifest = folder.join("Cargo.toml");
         let package = if manifest.exists() {
-            existing(&manifest)?
+            package_name(&manifest)?
         } else {
             validate(&folder.file_name().unwrap_or_default().to_string_lossy())?
         };
@@ -66,7 +66,7 @@ fn reserved(name: &str) -> Failure {
         .help(format!("choose another, such as `{name}-service`"))
 }
 
-fn existing(manifest: &Path) -> Result<String> {
+fn package_name(manifest: &Path) -> Result<String> {
     let document = TextFile::read(manifest)?.parse_toml()?;
     let name = document.get("package").and_then(|package| package.get("name")?.as_str());
     name.map(str::to_owned)

@@ -20,8 +20,9 @@ pub(super) struct Server {
     url: &'static str,
     image: &'static str,
     port: &'static str,
-    /// The image's variable that allows a login without a password, and its value.
-    open: [&'static str; 2],
+    /// The image's variable that allows a login without a password.
+    no_password_variable: &'static str,
+    no_password_value: &'static str,
     /// The image's variable for the name of the database.
     database: &'static str,
     /// A command that succeeds once the server accepts connections.
@@ -33,7 +34,8 @@ const MYSQL: Server = Server {
     url: "mysql://root@127.0.0.1:3306/",
     image: "mysql:8.4",
     port: "3306",
-    open: ["MYSQL_ALLOW_EMPTY_PASSWORD", "1"],
+    no_password_variable: "MYSQL_ALLOW_EMPTY_PASSWORD",
+    no_password_value: "1",
     database: "MYSQL_DATABASE",
     probe: "mysqladmin ping -h 127.0.0.1",
 };
@@ -43,7 +45,8 @@ const POSTGRES: Server = Server {
     url: "postgres://postgres@127.0.0.1:5432/",
     image: "postgres:17",
     port: "5432",
-    open: ["POSTGRES_HOST_AUTH_METHOD", "trust"],
+    no_password_variable: "POSTGRES_HOST_AUTH_METHOD",
+    no_password_value: "trust",
     database: "POSTGRES_DB",
     probe: "pg_isready -h 127.0.0.1",
 };
@@ -61,40 +64,48 @@ pub(super) enum Start<'a> {
 impl<'a> Start<'a> {
     pub(super) fn of(arguments: &'a New) -> Result<Self> {
         let Some(given) = arguments.database.as_deref() else { return Ok(Self::Default) };
+        if Path::new(given).is_file() {
+            return Ok(Self::Tables(given));
+        }
+
         let needs_tables = arguments.from.is_some() || !arguments.tables.is_empty();
-        let named = match &*given.to_lowercase() {
-            _ if Path::new(given).is_file() => return Ok(Self::Tables(given)),
+        let sample = match &*given.to_lowercase() {
             "mysql" | "mariadb" => Self::Sample(&MYSQL, None),
             "postgres" | "postgresql" => Self::Sample(&POSTGRES, None),
             "sqlite" => Self::Default,
-            _ => {
-                let server = match Target::kind_of(given).filter(|_| !needs_tables) {
-                    Some(Kind::MySql) => &MYSQL,
-                    Some(Kind::Postgres) => &POSTGRES,
-                    _ => return Ok(Self::Tables(given)),
-                };
-                if !database::is_empty(given)? {
-                    return Ok(Self::Tables(given));
-                }
-                output::line("The database has no tables, so the project starts with a sample");
-                return Ok(Self::Sample(server, Some(given)));
-            }
+            _ if needs_tables => return Ok(Self::Tables(given)),
+            _ => return Self::of_url(given),
         };
         if needs_tables {
             return Err(failure!("--from and --tables need a database with tables")
                 .help("give --database its URL"));
         }
-        Ok(named)
+        Ok(sample)
+    }
+
+    /// Chooses the sample for an empty database on a server, and otherwise the database's tables.
+    fn of_url(url: &'a str) -> Result<Self> {
+        let server = match Target::kind_of(url) {
+            Some(Kind::MySql) => &MYSQL,
+            Some(Kind::Postgres) => &POSTGRES,
+            _ => return Ok(Self::Tables(url)),
+        };
+        if !database::is_empty(url)? {
+            return Ok(Self::Tables(url));
+        }
+        output::line("The database has no tables, so the project starts with a sample");
+        Ok(Self::Sample(server, Some(url)))
     }
 }
 
 impl Server {
     /// Moves the sample to this server.
     pub(super) fn host(&self, sample: &mut Application, url: Option<&str>, names: &Names) {
-        let Self { image, port, open: [open, value], database, .. } = self;
+        let Self { image, port, no_password_variable, no_password_value, database, .. } = self;
         let name = &names.module;
         let run = format!(
-            "docker run -d -p 127.0.0.1:{port}:{port} -e {open}={value} -e {database}={name} {image}"
+            "docker run -d -p 127.0.0.1:{port}:{port} \
+             -e {no_password_variable}={no_password_value} -e {database}={name} {image}"
         );
         let values = [("run", &*run), ("server", self.url), ("name", name)];
         sample.features = self.features.to_vec();
@@ -113,9 +124,13 @@ impl Server {
 
     /// Returns the lines that give a job of GitHub Actions this server.
     pub(super) fn for_workflow(&self) -> String {
-        let Self { image, port, open: [open, value], probe, .. } = *self;
-        let values =
-            [("image", image), ("port", port), ("open", open), ("value", value), ("probe", probe)];
+        let values = [
+            ("image", self.image),
+            ("port", self.port),
+            ("open", self.no_password_variable),
+            ("value", self.no_password_value),
+            ("probe", self.probe),
+        ];
         fill(template!("books/services.yml"), &values)
     }
 }

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::{contents, init_repository, is_repository_root, print_next, write};
+use super::contents::{self, TestDatabase};
+use super::{init_repository, is_repository_root, print_next, write};
 use crate::arguments::New;
 use crate::files::{self, TextFile};
 use crate::outcome::{Outcome, Result, failure};
@@ -29,15 +30,18 @@ pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
         return Err(failure!("{} is a package", files::shown(&folder.join("Cargo.toml")))
             .help("create the workspace beside it, move the package there, and run `doudou new .` in the package"));
     }
-    if let Some(outer) = membership::find(folder)?.filter(|_| !exists) {
+    if let Some(outer) = membership::find(folder)?
+        && !exists
+    {
         return Err(failure!("{shown} is inside the workspace {}", outer.root.display())
             .help("workspaces can't be nested: add a service with `doudou new NAME`"));
     }
+
     let source = CrateSource::choose(arguments.doudou.as_deref(), None)?.for_folder(folder);
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let mut files = contents::workspace(&name, &source);
     if is_repository_root(folder) {
-        files.extend(contents::workflow(false, None));
+        files.extend(contents::workflow(TestDatabase::None));
     }
     let count = output::count(write(folder, &files)?, "file");
     init_repository(folder);

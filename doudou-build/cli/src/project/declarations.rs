@@ -30,7 +30,7 @@ pub(crate) fn has_service(folder: &Path) -> bool {
     let declares = OtherPackage::read(folder).is_some_and(|package| package.declares_service());
     // An invalid key counts, so that the attempt to read the service reports it.
     let has_key = !matches!(declarations_of(folder), Ok(None));
-    has_key || declares && service_of(folder).is_none()
+    has_key || (declares && service_of(folder).is_none())
 }
 
 impl Workspace {
@@ -76,7 +76,8 @@ impl Package {
     /// Returns the name by which this package's code refers to its separate declarations.
     pub(crate) fn declarations_crate(&self) -> Option<String> {
         let declarations = self.separate_declarations()?;
-        let dependency = self.dependencies.iter().find(|own| own.name == declarations.name)?;
+        let dependency =
+            self.dependencies.iter().find(|dependency| dependency.name == declarations.name)?;
         let library = declarations.targets_of("lib").next()?;
         Some(dependency.rename.as_ref().unwrap_or(&library.name).replace('-', "_"))
     }

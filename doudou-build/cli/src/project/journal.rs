@@ -54,16 +54,19 @@ impl<'a> Journal<'a> {
 
     /// Inserts texts at byte offsets into files. A file may be listed several times.
     pub(crate) fn insert(&mut self, edits: Vec<(PathBuf, Vec<(usize, String)>)>) -> Result<()> {
-        let mut by_file = BTreeMap::<_, Vec<_>>::new();
+        let mut by_file = BTreeMap::<PathBuf, Vec<(usize, String)>>::new();
         for (path, insertions) in edits {
             by_file.entry(path).or_default().extend(insertions);
         }
-        by_file.iter().try_for_each(|(path, insertions)| {
+        for (path, insertions) in &by_file {
             self.edit(path, |file| {
-                insertions.iter().for_each(|(at, text)| file.insert(*at, text));
+                for (offset, text) in insertions {
+                    file.insert(*offset, text);
+                }
                 Ok(())
-            })
-        })
+            })?;
+        }
+        Ok(())
     }
 
     /// Keeps the changes, and lists them.

@@ -19,9 +19,16 @@ pub(crate) struct Revision {
     repository: PathBuf,
     /// The root of the revision's files.
     tree: PathBuf,
-    /// The name and the folder of each package, with the shallowest first.
-    packages: Vec<(String, PathBuf)>,
+    /// The packages below the workspace's root, and then the others. In both groups, the shallowest
+    /// come first.
+    packages: Vec<PackageFolder>,
     _scratch: TempDir,
+}
+
+/// A package in the files of a revision.
+struct PackageFolder {
+    name: String,
+    folder: PathBuf,
 }
 
 impl Revision {
@@ -40,8 +47,8 @@ impl Revision {
                 command.args(arguments).current_dir(folder).env("GIT_INDEX_FILE", &index),
             )
         };
-        let up = git(&["rev-parse", "--show-cdup"], inside)?;
-        let repository = files::absolute(&inside.join(up))?;
+        let to_root = git(&["rev-parse", "--show-cdup"], inside)?;
+        let repository = files::absolute(&inside.join(to_root))?;
         git(&["read-tree", "--", name], &repository).map_err(|_| {
             failure!("`{name}` is neither a file nor a git revision")
                 .help("name a branch, a tag or a commit; a new repository needs a first commit")
@@ -55,12 +62,18 @@ impl Revision {
             manifests.iter().try_for_each(|manifest| name_drive(manifest, &repository))?;
         }
 
-        let folders = manifests.iter().filter_map(|manifest| Some(manifest.parent()?.to_owned()));
-        let named =
-            |folder: PathBuf| Some((OtherPackage::read(&folder)?.name().to_owned(), folder));
-        let mut packages: Vec<_> = folders.filter_map(named).collect();
+        let mut packages = Vec::new();
+        for folder in manifests.iter().filter_map(|manifest| manifest.parent()) {
+            if let Some(package) = OtherPackage::read(folder) {
+                let name = package.name().to_owned();
+                packages.push(PackageFolder { name, folder: folder.to_owned() });
+            }
+        }
         let root = tree.join(files::relative(&workspace.root, &repository));
-        packages.sort_by_key(|(_, folder)| (!folder.starts_with(&root), folder.iter().count()));
+        packages.sort_by_key(|package| {
+            let is_outside = !package.folder.starts_with(&root);
+            (is_outside, package.folder.iter().count())
+        });
         Ok(Self { name: name.to_owned(), repository, tree, packages, _scratch: scratch })
     }
 
@@ -71,26 +84,33 @@ impl Revision {
 
     /// Returns the folder of the package of this name.
     pub(crate) fn find(&self, name: &str) -> Option<&Path> {
-        self.packages.iter().find(|package| package.0 == name).map(|package| &*package.1)
+        self.packages.iter().find(|package| package.name == name).map(|package| &*package.folder)
     }
 
     /// Returns the folder that a package has in this revision. It may have been moved or renamed.
     pub(crate) fn folder_of(&self, package: &Package, workspace: &Workspace) -> Option<PathBuf> {
         let place = self.same_place(package.folder());
-        let occupant =
-            self.packages.iter().find(|package| package.1 == place).map(|package| &package.0);
-        if occupant == Some(&package.name) {
+        let occupant = self.packages.iter().find(|old| old.folder == place);
+        if occupant.is_some_and(|old| old.name == package.name) {
             return Some(place);
         }
+
         // A namesake that is still in its folder is another package, of another workspace.
-        let has_stayed = |folder: &Path| {
-            let today = self.repository.join(files::relative(folder, &self.tree));
-            OtherPackage::read(&today).is_some_and(|other| other.name() == package.name)
-        };
-        let moved = self.packages.iter().find(|old| old.0 == package.name && !has_stayed(&old.1));
-        let is_renamed = occupant
-            .is_some_and(|old| workspace.packages.iter().all(|current| current.name != *old));
-        moved.map(|package| package.1.clone()).or(is_renamed.then_some(place))
+        let moved =
+            self.packages.iter().find(|old| old.name == package.name && !self.has_stayed(old));
+        if let Some(moved) = moved {
+            return Some(moved.folder.clone());
+        }
+
+        let old_name = &occupant?.name;
+        let is_renamed = workspace.packages.iter().all(|current| current.name != *old_name);
+        if is_renamed { Some(place) } else { None }
+    }
+
+    /// Whether the working tree has a package of the same name in the same folder.
+    fn has_stayed(&self, old: &PackageFolder) -> bool {
+        let folder = self.repository.join(files::relative(&old.folder, &self.tree));
+        OtherPackage::read(&folder).is_some_and(|current| current.name() == old.name)
     }
 
     /// Returns the members that the workspace has in this revision.

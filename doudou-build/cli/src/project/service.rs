@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_build::model::Service;
+use doudou_build::tooling::{self, OtherPackage};
 use doudou_build::{Builder, Diagnostic, Diagnostics, Error, Output, Severity};
 
 use super::workspace::Package;
@@ -13,6 +14,9 @@ use super::{ProtoFile, declaring_package};
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::{output, tools};
+
+/// A check of a builder and its source file, before the service is read.
+type Check = fn(&Builder, &str) -> Result<()>;
 
 /// A service that a package declares.
 pub(crate) struct Declared {
@@ -71,7 +75,7 @@ impl Declared {
         folder: &Path,
         name: Option<&str>,
         cfg: &[String],
-        check: fn(&Builder, &str) -> Result<()>,
+        check: Check,
     ) -> Result<Vec<Self>> {
         let package = declaring_package(folder)?;
         if !package.declares_service() {
@@ -88,34 +92,7 @@ impl Declared {
                 .map_err(|(problem, help)| failure!("{problem}").help(help))?;
         let mut services = Vec::new();
         for (builder, file) in invocations {
-            let has_server = doudou_build::tooling::has_server(&builder);
-            let root = package.root(&builder);
-            let proto =
-                doudou_build::tooling::proto_path(&builder).filter(|_| has_server).map(|name| {
-                    ProtoFile { root: root.clone(), name: name.to_owned(), path: root.join(name) }
-                });
-            let builder = cfg.iter().fold(builder, |builder, option| builder.cfg(option, true));
-            let mut builder = package.adopt(builder);
-            let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
-            let typescript = typescript.map(|path| root.join(path));
-            check(&builder, &file)?;
-            let builder = builder.server(false).client(false).mock(false).openapi(true).yaml(false);
-            let (output, document) = compile(builder.clone(), &file, "json")?;
-            let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
-            let diagnostics = output.diagnostics;
-            services.push(Self {
-                model,
-                diagnostics,
-                document,
-                typescript,
-                baseline: doudou_build::tooling::baseline_path(&builder)
-                    .map(|path| root.join(path)),
-                proto,
-                has_server,
-                is_snake: doudou_build::tooling::case(&builder) == doudou_build::Case::Snake,
-                builder,
-                file,
-            });
+            services.push(Self::read_one(&package, builder, file, cfg, check)?);
         }
         if let Some(name) = name {
             let help = Self::choice(&services);
@@ -125,6 +102,47 @@ impl Declared {
             }
         }
         Ok(services)
+    }
+
+    /// Reads the service that one call in the build script compiles from `file`.
+    fn read_one(
+        package: &OtherPackage,
+        mut builder: Builder,
+        file: String,
+        cfg: &[String],
+        check: Check,
+    ) -> Result<Self> {
+        let has_server = tooling::has_server(&builder);
+        let root = package.root(&builder);
+        let proto = match tooling::proto_path(&builder) {
+            Some(name) if has_server => {
+                Some(ProtoFile { root: root.clone(), name: name.to_owned(), path: root.join(name) })
+            }
+            _ => None,
+        };
+
+        for option in cfg {
+            builder = builder.cfg(option, true);
+        }
+        let mut builder = package.adopt(builder);
+        let typescript = tooling::take_typescript_path(&mut builder).map(|path| root.join(path));
+        check(&builder, &file)?;
+
+        let builder = builder.server(false).client(false).mock(false).openapi(true).yaml(false);
+        let (output, document) = compile(builder.clone(), &file, "json")?;
+        let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
+        Ok(Self {
+            model,
+            diagnostics: output.diagnostics,
+            document,
+            typescript,
+            baseline: tooling::baseline_path(&builder).map(|path| root.join(path)),
+            proto,
+            has_server,
+            is_snake: tooling::case(&builder) == doudou_build::Case::Snake,
+            builder,
+            file,
+        })
     }
 
     /// Returns the only service of a list, or asks the user to choose.
@@ -142,7 +160,8 @@ impl Declared {
 
     /// Returns the OpenAPI document as YAML.
     pub(crate) fn yaml(&self) -> Result<String> {
-        Ok(compile(self.builder.clone().yaml(true), &self.file, "yaml")?.1)
+        let (_, document) = compile(self.builder.clone().yaml(true), &self.file, "yaml")?;
+        Ok(document)
     }
 }
 

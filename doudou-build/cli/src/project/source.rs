@@ -30,19 +30,29 @@ impl CrateSource {
     pub(crate) fn choose(flag: Option<&str>, workspace: Option<&mut Membership>) -> Result<Self> {
         let named = flag.map(Origin::parse).transpose()?;
         let Some(workspace) = workspace else {
-            let origin = named.map_or_else(Origin::for_projects, Ok)?;
+            let origin = match named {
+                Some(origin) => origin,
+                None => Origin::for_projects()?,
+            };
             return Ok(Self { origin, is_inherited: false, is_new: true, folder: PathBuf::new() });
         };
+
         let document = workspace.manifest.parse_toml()?;
         let declared = |name| document.get("workspace")?.get("dependencies")?.get(name);
-        let present = SHARED.into_iter().find_map(declared);
-        let existing = match present {
+        let workspace_entry = SHARED.into_iter().find_map(declared);
+        let existing = match workspace_entry {
             Some(entry) => origin_of(entry, workspace),
             None => Workspace::at(&workspace.root).ok().and_then(|workspace| workspace.origin()),
         };
-        let origin = named.or(existing.clone()).map_or_else(Origin::for_projects, Ok)?;
+        let origin = match named.or(existing.clone()) {
+            Some(origin) => origin,
+            None => Origin::for_projects()?,
+        };
+
+        // If the workspace has another origin, the package names its own in its manifest.
         let is_new = existing.as_ref() != Some(&origin);
-        let is_inherited = !is_new || existing.is_none() && present.is_none();
+        let is_first_use = existing.is_none() && workspace_entry.is_none();
+        let is_inherited = !is_new || is_first_use;
         let missing: Vec<_> = SHARED.into_iter().filter(|name| declared(name).is_none()).collect();
         if is_inherited && !missing.is_empty() {
             let lines = declarations(&origin, &missing, &workspace.root, is_new);
@@ -74,7 +84,9 @@ impl CrateSource {
     /// old for the new package.
     pub(crate) fn warn(&self) {
         if self.is_new {
-            Self::local_warning(&self.origin).iter().for_each(output::warning);
+            if let Some(warning) = Self::local_warning(&self.origin) {
+                output::warning(warning);
+            }
         } else {
             Self::note_if_other(&self.origin);
         }
@@ -82,7 +94,9 @@ impl CrateSource {
 
     /// Says what to do if the code that this command wrote is newer than the project's crates.
     pub(crate) fn note_if_other(origin: &Origin) {
-        if let Some(own) = Origin::for_projects().ok().filter(|own| !own.is_same(origin)) {
+        if let Ok(own) = Origin::for_projects()
+            && !own.is_same(origin)
+        {
             output::note(format_args!(
                 "the project has its doudou crates from {origin}, and this command is from {own}. \
                  If the new code doesn't build, update the crates with `doudou source`"
@@ -105,6 +119,8 @@ impl CrateSource {
     }
 }
 
+/// Returns the keys of a dependency on the crate `name`, for a manifest in `folder`. `is_new` says
+/// whether the origin is new to the project.
 fn keys(origin: &Origin, name: &str, folder: &Path, is_new: bool) -> String {
     // A build script needs only this part. The project's existing origin may be too old to have it.
     if name == "doudou-ddl" && is_new {
@@ -113,7 +129,9 @@ fn keys(origin: &Origin, name: &str, folder: &Path, is_new: bool) -> String {
     }
     let mut keys = origin.keys(name, folder);
     // The default feature of doudou-ddl is its program.
-    keys.extend((name == "doudou-ddl").then(|| "default-features = false".to_owned()));
+    if name == "doudou-ddl" {
+        keys.push("default-features = false".to_owned());
+    }
     keys.join(", ")
 }
 
@@ -129,7 +147,8 @@ fn origin_of(entry: &Item, workspace: &Membership) -> Option<Origin> {
     if let Some(path) = text("path") {
         return Origin::above(&files::absolute(&workspace.root.join(path)).ok()?);
     }
+    let Some(url) = text("git") else { return Some(Origin::Registry) };
     let reference =
         GIT_REFERENCES.into_iter().find_map(|key| Some((key.into(), text(key)?.into())));
-    Some(text("git").map_or(Origin::Registry, |url| Origin::Git { url: url.into(), reference }))
+    Some(Origin::Git { url: url.into(), reference })
 }

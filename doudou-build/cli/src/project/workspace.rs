@@ -119,12 +119,17 @@ impl Workspace {
             let named = self.packages.iter().find(|package| package.name == *name);
             return named.ok_or_else(|| failure!("there is no package `{name}`").help(help));
         }
+
         let current = files::current_dir()?;
         let around = self.packages.iter().filter(|package| current.starts_with(package.folder()));
-        around
-            .max_by_key(|package| package.folder())
-            .or_else(|| self.services().next().filter(|_| self.services().count() == 1))
-            .ok_or_else(|| failure!("the current folder is not in a package").help(help))
+        if let Some(innermost) = around.max_by_key(|package| package.folder()) {
+            return Ok(innermost);
+        }
+        let services: Vec<&Package> = self.services().collect();
+        match services[..] {
+            [only] => Ok(only),
+            _ => Err(failure!("the current folder is not in a package").help(help)),
+        }
     }
 }
 
@@ -154,10 +159,13 @@ impl Package {
     /// Returns the name of the binary to run.
     pub(crate) fn binary(&self, requested: Option<&str>) -> Result<&str> {
         let names: Vec<&str> = self.targets_of("bin").map(|target| &*target.name).collect();
-        let wanted = match (requested.or(self.default_run.as_deref()), &names[..]) {
-            (_, []) => return Err(failure!("{} has no binary", self.name).help("add src/main.rs")),
-            (Some(name), _) | (None, &[name]) => name,
-            (None, _) => &self.name,
+        if names.is_empty() {
+            return Err(failure!("{} has no binary", self.name).help("add src/main.rs"));
+        }
+        let wanted = match requested.or(self.default_run.as_deref()) {
+            Some(name) => name,
+            None if names.len() == 1 => names[0],
+            None => self.name.as_str(),
         };
         names.iter().copied().find(|name| *name == wanted).ok_or_else(|| {
             failure!("{} has no binary `{wanted}`", self.name)

@@ -3,7 +3,7 @@
 use doudou_link::tooling::attributes::{arguments, find, string};
 use quote::ToTokens;
 use syn::spanned::Spanned;
-use syn::{Attribute, Item};
+use syn::{Attribute, Item, ItemEnum, ItemStruct};
 
 use super::resource::{Field, base64_attribute};
 use crate::link::tokens::mentions;
@@ -44,51 +44,71 @@ pub(super) fn serde(
             && !attributes.iter().any(|attribute| mentions(attribute.to_token_stream(), name))
     };
     let traits = ["Debug", "serde::Serialize", "serde::Deserialize"];
-    let missing = output::list(traits.into_iter().filter(lacks));
+    let missing: Vec<&str> = traits.into_iter().filter(lacks).collect();
+    if missing.is_empty() {
+        return Vec::new();
+    }
+
+    let derives = output::list(&missing);
     let mut insertions = match arguments(attributes, "derive").last() {
-        _ if missing.is_empty() => Vec::new(),
-        Some(last) => vec![(last.span().byte_range().start, format!("{missing}, "))],
-        None => vec![above(item, &format!("#[derive({missing})]"))],
+        Some(last) => vec![(last.span().byte_range().start, format!("{derives}, "))],
+        None => vec![above(item, &format!("#[derive({derives})]"))],
     };
-    match item {
-        _ if !traits[1..].iter().all(lacks) => {}
-        // Callers see the labels of an enum as the database spells them.
-        Item::Enum(item) => insertions.extend(item.variants.iter().filter_map(|variant| {
-            let label = string(find(&arguments(&variant.attrs, "sqlx"), &["rename"])?)?;
-            Some(above(&variant.ident, &format!("#[serde(rename = {label:?})]")))
-        })),
-        Item::Struct(item) => {
-            if let Some(case) = case
-                && matches!(item.fields, syn::Fields::Named(_))
-            {
-                let attribute = format!("#[serde(rename_all = {case:?})]");
-                insertions.push(match item.vis {
-                    syn::Visibility::Inherited => above(&item.struct_token, &attribute),
-                    _ => above(&item.vis, &attribute),
-                });
-            }
-            for written in &item.fields {
-                let ident = written.ident.to_token_stream().to_string();
-                let Some(field) = fields.iter().find(|field| field.ident == ident) else {
-                    continue;
-                };
-                let start = match written.vis {
-                    syn::Visibility::Inherited => written.ident.span(),
-                    _ => written.vis.span(),
-                };
-                if field.is_secret {
-                    insertions.push(above(&start, "#[serde(skip)]"));
-                    output::note(format!(
-                        "responses omit {}: if it is no secret, replace its \
-                         `#[serde(skip)]` with `// doudou: keep all`",
-                        field.place
-                    ));
-                } else if field.is_binary() {
-                    insertions.push(above(&start, &base64_attribute(field.column.nullable)));
-                }
-            }
+    let is_new_to_serde =
+        missing.contains(&"serde::Serialize") && missing.contains(&"serde::Deserialize");
+    if is_new_to_serde {
+        match item {
+            Item::Enum(item) => insertions.extend(enum_attributes(item)),
+            Item::Struct(item) => insertions.extend(struct_attributes(item, fields, case)),
+            _ => {}
         }
-        _ => {}
+    }
+    insertions
+}
+
+/// Renames the variants, so that callers see the labels of an enum as the database spells them.
+fn enum_attributes(item: &ItemEnum) -> Insertions {
+    let mut insertions = Vec::new();
+    for variant in &item.variants {
+        let options = arguments(&variant.attrs, "sqlx");
+        if let Some(label) = find(&options, &["rename"]).and_then(string) {
+            insertions.push(above(&variant.ident, &format!("#[serde(rename = {label:?})]")));
+        }
+    }
+    insertions
+}
+
+/// Gives a struct `case` as its `rename_all`, skips its secret fields, and sends its binary fields
+/// as base64.
+fn struct_attributes(item: &ItemStruct, fields: &[Field], case: Option<&str>) -> Insertions {
+    let mut insertions = Vec::new();
+    if let Some(case) = case
+        && matches!(item.fields, syn::Fields::Named(_))
+    {
+        let attribute = format!("#[serde(rename_all = {case:?})]");
+        insertions.push(match item.vis {
+            syn::Visibility::Inherited => above(&item.struct_token, &attribute),
+            _ => above(&item.vis, &attribute),
+        });
+    }
+
+    for written in &item.fields {
+        let ident = written.ident.to_token_stream().to_string();
+        let Some(field) = fields.iter().find(|field| field.ident == ident) else { continue };
+        let start = match written.vis {
+            syn::Visibility::Inherited => written.ident.span(),
+            _ => written.vis.span(),
+        };
+        if field.is_secret {
+            insertions.push(above(&start, "#[serde(skip)]"));
+            output::note(format!(
+                "responses omit {}: if it is no secret, replace its \
+                 `#[serde(skip)]` with `// doudou: keep all`",
+                field.place
+            ));
+        } else if field.is_binary() {
+            insertions.push(above(&start, &base64_attribute(field.column.nullable)));
+        }
     }
     insertions
 }

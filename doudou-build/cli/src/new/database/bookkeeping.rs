@@ -46,13 +46,16 @@ pub(super) fn is_bookkeeping(table: &Table) -> bool {
         Some(start) => name.starts_with(start),
         None => name == pattern,
     };
-    let has_shape = |shape: &&str| {
-        let mut words = shape.split(' ');
-        words.next().is_some_and(|end| name == end || name.ends_with(&format!("_{end}")))
-            && words.all(|column| table.column(column).is_some())
-    };
+    // gormigrate stores only the ids.
+    let is_of_gormigrate = name == "migrations" && table.columns.len() == 1;
     NAMES.split(' ').any(is_named)
-        || SHAPES.iter().any(has_shape)
-        // gormigrate stores only the ids.
-        || name == "migrations" && table.columns.len() == 1
+        || SHAPES.iter().any(|shape| has_shape(table, &name, shape))
+        || is_of_gormigrate
+}
+
+/// Whether a table matches an entry of [`SHAPES`]. `name` is the table's, in lower case.
+fn has_shape(table: &Table, name: &str, shape: &str) -> bool {
+    let Some((stem, columns)) = shape.split_once(' ') else { return false };
+    let has_name = name == stem || name.ends_with(&format!("_{stem}"));
+    has_name && columns.split(' ').all(|column| table.column(column).is_some())
 }

@@ -20,18 +20,31 @@ impl Choice {
     }
 
     fn is_for(&self, table: &Table) -> bool {
-        self.table.as_ref().is_none_or(|own| same_name(own, &super::name(table)))
+        self.table.as_ref().is_none_or(|named| same_name(named, &super::name(table)))
     }
 
     pub(super) fn names(&self, table: &Table, column: &Column) -> bool {
         self.is_for(table) && same_name(&self.column, &column.name)
     }
+
+    /// Whether it names a column of a table, or is `none` for that table.
+    fn applies_to(&self, table: &Table) -> bool {
+        if self.is_none() {
+            self.is_for(table)
+        } else {
+            table.columns.iter().any(|column| self.names(table, column))
+        }
+    }
 }
 
 /// Returns the value that some choices give a column. A choice for its table wins.
 pub(super) fn value(choices: &[Choice], table: &Table, column: &Column) -> Option<Mark> {
-    let own = choices.iter().filter(|choice| choice.value.is_some() && choice.names(table, column));
-    own.min_by_key(|choice| choice.table.is_none())?.value
+    let matching: Vec<_> = choices
+        .iter()
+        .filter(|choice| choice.value.is_some() && choice.names(table, column))
+        .collect();
+    let for_this_table = matching.iter().find(|choice| choice.table.is_some());
+    for_this_table.or(matching.first())?.value
 }
 
 impl Conventions {
@@ -39,14 +52,7 @@ impl Conventions {
     pub(super) fn check(&self, tables: &[Table]) -> Result<()> {
         for (option, choices) in [("deleted", &self.deleted), ("live", &self.live)] {
             for choice in choices {
-                let fits = |table: &Table| {
-                    if choice.is_none() {
-                        choice.is_for(table)
-                    } else {
-                        table.columns.iter().any(|column| choice.names(table, column))
-                    }
-                };
-                if !tables.iter().any(fits) {
+                if !tables.iter().any(|table| choice.applies_to(table)) {
                     let place = choice.text.split('=').next().unwrap_or_default();
                     return Err(failure!("none of these tables has a column `{place}`")
                         .help(format!("correct --{option}")));
@@ -60,8 +66,9 @@ impl Conventions {
     pub(super) fn deleted_in(&self, table: &Table) -> Vec<&Choice> {
         let mut choices: Vec<_> =
             self.deleted.iter().filter(|choice| choice.is_for(table)).collect();
-        let has_own = choices.iter().any(|choice| choice.table.is_some());
-        choices.retain(|choice| choice.table.is_some() == has_own);
+        if choices.iter().any(|choice| choice.table.is_some()) {
+            choices.retain(|choice| choice.table.is_some());
+        }
         choices
     }
 
@@ -78,10 +85,11 @@ impl Conventions {
             let (choices, choice) = match &*key {
                 CRUD_DELETED => (&mut all.deleted, text.parse()),
                 CRUD_LIVE => (&mut all.live, Choice::of_live(&text)),
-                _ => {
-                    all.prefix = all.prefix.or((key == CRUD_PREFIX).then_some(text));
+                CRUD_PREFIX if all.prefix.is_none() => {
+                    all.prefix = Some(text);
                     continue;
                 }
+                _ => continue,
             };
             let choice =
                 choice.map_err(|help| failure!("`{key}` in Cargo.toml has `{text}`").help(help))?;
@@ -98,15 +106,16 @@ impl Conventions {
     /// Returns the keys of `[package.metadata.doudou]` that remember these options, each with its
     /// value as TOML.
     pub(super) fn settings(&self) -> Vec<(&'static str, String)> {
-        let list = |choices: &[Choice]| {
-            let items = output::list(choices.iter().map(|choice| quoted(&choice.text)));
-            (!choices.is_empty()).then(|| format!("[{items}]"))
-        };
-        let values = [
-            (CRUD_PREFIX, self.prefix.as_deref().map(quoted)),
-            (CRUD_DELETED, list(&self.deleted)),
-            (CRUD_LIVE, list(&self.live)),
-        ];
-        values.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+        let mut settings = Vec::new();
+        if let Some(prefix) = &self.prefix {
+            settings.push((CRUD_PREFIX, quoted(prefix)));
+        }
+        for (key, choices) in [(CRUD_DELETED, &self.deleted), (CRUD_LIVE, &self.live)] {
+            if !choices.is_empty() {
+                let items = output::list(choices.iter().map(|choice| quoted(&choice.text)));
+                settings.push((key, format!("[{items}]")));
+            }
+        }
+        settings
     }
 }

@@ -117,7 +117,8 @@ pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout)
     let imports = Imports {
         state: "super::App",
         svc: "crate::svc",
-        shared: [&page_path, "crate::svc::ApiError"],
+        page: &page_path,
+        error: "crate::svc::ApiError",
     };
     for resource in resources {
         let module = &resource.module;
@@ -133,7 +134,7 @@ pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout)
                 methods += &handlers(&shared).forwarders(module);
                 handler_modules += &format!("mod {module};\n");
                 // The first of two values for a key wins.
-                let paths = [("Page", imports.shared[0]), ("Error", imports.shared[1])];
+                let paths = [("Page", imports.page), ("Error", imports.error)];
                 let file = handlers(&[&paths[..], &shared].concat()).file(&resource.name, &imports);
                 files.insert(format!("src/{}/{module}.rs", names.module), file);
                 // The requests can then move into a package of declarations as they are.

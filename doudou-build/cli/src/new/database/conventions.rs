@@ -45,6 +45,30 @@ pub(super) fn is_timestamp(column: &Column) -> bool {
     is_named(column, &[CREATED, UPDATED].concat(), TIME)
 }
 
+/// Returns the role of a column whose name suggests the time of an insert or an update.
+fn timestamp_role(column: &Column) -> Option<Role> {
+    if is_named(column, CREATED, TIME) {
+        Some(Role::Created)
+    } else if is_named(column, UPDATED, TIME) {
+        Some(Role::Updated)
+    } else {
+        None
+    }
+}
+
+/// Whether the name suggests a version for optimistic locking, or an audit column such as
+/// `created_by`.
+fn is_version_or_audit(column: &Column) -> bool {
+    let is_version =
+        matches!(column.ty, Type::Int { .. }) && is_named(column, &["version"], &["lock"]);
+    let events = [CREATED, UPDATED, DELETED].concat();
+    is_version || is_named(column, &events, &[TIME, FLAG, &["by"]].concat())
+}
+
+pub(super) fn is_generated_or_key(table: &Table, column: &Column) -> bool {
+    column.generated.is_some() || table.key_columns().any(|key| key == column.name)
+}
+
 /// Returns the name of a column for messages.
 pub(super) fn place(table: &Table, column: &Column) -> String {
     format!("`{}.{}`", table.name, column.name)
@@ -53,19 +77,24 @@ pub(super) fn place(table: &Table, column: &Column) -> String {
 /// Returns the first word of the tables' names, if all have the same.
 pub(super) fn shared_prefix(names: &[&str]) -> Option<String> {
     let prefix = format!("{}_", names.first()?.split_once('_')?.0);
-    let has_it = |name: &&str| {
+    let has_prefix = |name: &&str| {
         name.strip_prefix(&prefix).is_some_and(|rest| rest.starts_with(char::is_alphabetic))
     };
+    if !names.iter().all(has_prefix) {
+        return None;
+    }
+    // The first word of a single table counts only if it is a usual prefix.
     let is_usual = ["t_", "tb_", "tbl_"].contains(&&*prefix);
-    ((names.len() > 1 || is_usual) && names.iter().all(has_it)).then_some(prefix)
+    if names.len() > 1 || is_usual { Some(prefix) } else { None }
 }
 
 /// Returns the unit of a Unix time since 1973.
 pub(super) fn unit(time: &str) -> Option<Mark> {
-    match time.parse::<u64>().ok()?.checked_ilog10()? {
-        8 | 9 => Some(Mark::Seconds),
-        11 | 12 => Some(Mark::Millis),
-        17 | 18 => Some(Mark::Nanos),
+    let digits = time.parse::<u64>().ok()?.checked_ilog10()? + 1;
+    match digits {
+        9 | 10 => Some(Mark::Seconds),
+        12 | 13 => Some(Mark::Millis),
+        18 | 19 => Some(Mark::Nanos),
         _ => None,
     }
 }
@@ -73,6 +102,15 @@ pub(super) fn unit(time: &str) -> Option<Mark> {
 pub(super) fn is_date_and_time(text: &str) -> bool {
     let start = chrono::NaiveDate::parse_and_remainder(text, "%F");
     start.is_ok_and(|(_, rest)| rest.contains(':'))
+}
+
+/// Returns chrono's format for times that are stored as these texts.
+fn text_format(values: &[String]) -> String {
+    let has = |letter: char| values.iter().any(|value| value.contains(letter));
+    let separator = if has('T') { "T" } else { " " };
+    let fraction = if has('.') { "%.3f" } else { "" };
+    let zone = if has('Z') { "Z" } else { "" };
+    format!("%F{separator}%T{fraction}{zone}")
 }
 
 /// The form in which a column stores a time.
@@ -91,7 +129,8 @@ impl TimeForm {
         match self {
             Self::Native => Some(Mark::Time),
             Self::Text(format) => {
-                (format.contains(' ') && !format.ends_with('Z')).then_some(Mark::Time)
+                let is_iso_8601 = !format.contains(' ') || format.ends_with('Z');
+                if is_iso_8601 { None } else { Some(Mark::Time) }
             }
             Self::Unix(unit) => Some(unit),
         }
@@ -135,29 +174,37 @@ impl Recogniser {
 
     /// Counts some values of a column, and compares those of an integer with the row's key.
     pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Vec<Sampled> {
-        let key =
-            copied_key(table, column).filter(|_| !column.is_text()).map(|at| &table.columns[at]);
-        let found = self.source.as_mut().map(|source| source.sample(table, column, key));
-        let found = found.transpose().inspect_err(|failure| output::warning(&failure.message));
-        found.ok().flatten().unwrap_or_default()
+        let Some(source) = &mut self.source else { return Vec::new() };
+        let key = match copied_key(table, column) {
+            Some(position) if !column.is_text() => Some(&table.columns[position]),
+            _ => None,
+        };
+        match source.sample(table, column, key) {
+            Ok(sample) => sample,
+            Err(failure) => {
+                output::warning(failure.message);
+                Vec::new()
+            }
+        }
     }
 
     /// Notes the columns of a table that may hold its tenant, for [`Self::finish`].
     pub(super) fn note_tenants(&mut self, table: &Table) {
         let is_own_key = |column: &Column| table.key_columns().eq([&*column.name]);
         // A bare `company` is usually a name in an address.
-        let refers = |column: &Column| {
+        let refers_to_organisation = |column: &Column| {
             is_named(column, ORGANISATION, ID) && !is_named(column, ORGANISATION, &[])
         };
         for column in table.columns.iter().filter(|column| !is_own_key(column)) {
-            if is_named(column, TENANT, ID) || refers(column) {
+            if is_named(column, TENANT, ID) || refers_to_organisation(column) {
                 let tables = self.tenants.entry(column.name.clone()).or_default();
                 tables.push(format!("`{}`", table.name));
             }
         }
     }
 
-    /// Finds the timestamps and the tenant of a table, and warns of the columns that its methods don't maintain.
+    /// Finds the timestamps and the tenant of a table, and warns of the columns that its methods
+    /// don't maintain.
     pub(super) fn stamp(&mut self, table: &Table, resource: &mut Resource) {
         let has_soft_delete = resource.fields.iter().any(|field| field.role == Role::Deleted);
         if !has_soft_delete {
@@ -165,48 +212,24 @@ impl Recogniser {
         }
         for field in resource.fields.iter_mut().filter(|field| field.role != Role::Deleted) {
             let column = &field.column;
-            if column.generated.is_some() || table.key_columns().any(|key| key == column.name) {
+            if is_generated_or_key(table, column) {
                 continue;
             }
             let place = place(table, column);
-            let stamp = [
-                (CREATED, Role::Created, "inserts"),
-                (UPDATED, Role::Updated, "inserts and updates"),
-            ]
-            .into_iter()
-            .find(|(stems, ..)| is_named(column, stems, TIME));
-            let is_version =
-                matches!(column.ty, Type::Int { .. }) && is_named(column, &["version"], &["lock"]);
-            let is_audit = is_named(
-                column,
-                &[CREATED, UPDATED, DELETED].concat(),
-                &[TIME, FLAG, &["by"]].concat(),
-            );
-            if let Some((_, role, writes)) = stamp
+            if let Some(role) = timestamp_role(column)
                 && let Some(now) = self.now(table, field)
             {
+                let writes = if role == Role::Created { "inserts" } else { "inserts and updates" };
                 output::line(format_args!("Timestamp {place}: set by {writes}"));
-                if role == Role::Updated
-                    && has_soft_delete
-                    && !field.is_set_on_delete
-                    && !column.is_touched()
-                {
-                    let cure = self.time_form(table, column).and_then(TimeForm::mark).map(|mark| {
-                        format!(
-                            "; put `{}` on that field",
-                            Marker::set_on_delete(0, mark).attribute()
-                        )
-                    });
-                    output::warning(format!(
-                        "a soft delete doesn't set {place}{}",
-                        cure.unwrap_or_default()
-                    ));
+                let changes_on_delete = field.is_set_on_delete || column.is_touched();
+                if role == Role::Updated && has_soft_delete && !changes_on_delete {
+                    self.warn_of_stale_update_time(table, column);
                 }
                 field.role = role;
                 field.now = Some(now);
             } else if is_named(column, TENANT, ID) {
                 field.make_tenant();
-            } else if is_version || is_audit {
+            } else if is_version_or_audit(column) {
                 output::warning(format!(
                     "{place} is an ordinary field: callers set it, and no method maintains or checks it"
                 ));
@@ -217,6 +240,17 @@ impl Recogniser {
                 field.now = self.now(table, field);
             }
         }
+    }
+
+    /// Warns that a soft delete leaves the time of the last update unchanged.
+    fn warn_of_stale_update_time(&mut self, table: &Table, column: &Column) {
+        let mut warning = format!("a soft delete doesn't set {}", place(table, column));
+        if let Some(mark) = self.time_form(table, column).and_then(TimeForm::mark) {
+            // The text of the attribute doesn't depend on the position.
+            let attribute = Marker::set_on_delete(0, mark).attribute();
+            warning += &format!("; put `{attribute}` on that field");
+        }
+        output::warning(warning);
     }
 
     /// Returns the form of the times in a column, or `None` if it has other values.
@@ -230,48 +264,52 @@ impl Recogniser {
     }
 
     fn read_time_form(&mut self, table: &Table, column: &Column) -> Option<TimeForm> {
+        if is_generated_or_key(table, column) {
+            return None;
+        }
         match column.ty {
-            _ if column.generated.is_some()
-                || table.key_columns().any(|key| key == column.name) =>
-            {
-                return None;
-            }
             Type::DateTime | Type::Instant => return Some(TimeForm::Native),
             Type::Text | Type::Int { bits: 32.., .. } => {}
             _ => return None,
         }
+
         let values = self.sample(table, column).into_iter().filter_map(|sampled| sampled.value);
         let values: Vec<_> = values.filter(|value| value != "0").collect();
         // `updated` alone may be a counter or a flag.
         if values.is_empty() && is_named(column, &[CREATED, UPDATED].concat(), &[]) {
-            None
-        } else if column.ty == Type::Text {
-            let has = |letter: char| values.iter().any(|value| value.contains(letter));
-            let part = |letter, text, otherwise| if has(letter) { text } else { otherwise };
-            let format =
-                ["%F", part('T', "T", " "), "%T", part('.', "%.3f", ""), part('Z', "Z", "")];
-            values
-                .iter()
-                .all(|value| is_date_and_time(value))
-                .then(|| TimeForm::Text(format.concat()))
-        } else if values.is_empty() {
-            // 32 bits hold no smaller unit.
+            return None;
+        }
+        if column.ty == Type::Text {
+            if !values.iter().all(|value| is_date_and_time(value)) {
+                return None;
+            }
+            return Some(TimeForm::Text(text_format(&values)));
+        }
+        if values.is_empty() {
+            // A column of 32 bits needs no warning, because it can't hold a smaller unit.
             if matches!(column.ty, Type::Int { bits: 64, .. }) {
                 let place = place(table, column);
                 output::warning(format!("no row shows the unit of {place}; seconds are assumed"));
             }
-            Some(TimeForm::Unix(Mark::Seconds))
-        } else {
-            values.iter().find_map(|value| unit(value)).map(TimeForm::Unix)
+            return Some(TimeForm::Unix(Mark::Seconds));
         }
+        values.iter().find_map(|value| unit(value)).map(TimeForm::Unix)
     }
 
-    /// Returns the code for the current time, in the form that a column stores.
+    /// Returns the code for the current time, in the form that a column stores. Returns `None` if
+    /// the column holds no times, or if the field's type is one of the project's own.
     fn now(&mut self, table: &Table, field: &Field) -> Option<String> {
         let Field { column, ty, .. } = field;
-        Some(match self.time_form(table, column).filter(|_| !ty.starts_with("crate::"))? {
+        let form = self.time_form(table, column)?;
+        if ty.starts_with("crate::") {
+            return None;
+        }
+        Some(match form {
             TimeForm::Native if column.ty == Type::DateTime && self.is_local() => {
-                ty.ends_with("NaiveDateTime").then_some(LOCAL_NOW)?.to_owned()
+                if !ty.ends_with("NaiveDateTime") {
+                    return None;
+                }
+                LOCAL_NOW.to_owned()
             }
             TimeForm::Native => "db::now()".to_owned(),
             TimeForm::Text(format) => {

@@ -38,8 +38,10 @@ pub(super) struct Imports<'a> {
     pub(super) state: &'a str,
     /// The module of the trait.
     pub(super) svc: &'a str,
-    /// The types of a page and of an error.
-    pub(super) shared: [&'a str; 2],
+    /// The type of a page of rows.
+    pub(super) page: &'a str,
+    /// The error type of the methods.
+    pub(super) error: &'a str,
 }
 
 /// The handlers of one table: `methods.rs.in`, filled except for the form of the functions.
@@ -78,7 +80,7 @@ impl Handlers {
         // The types come first, because their paths begin with that of the module.
         let svc = imports.svc;
         let mut names = Vec::new();
-        for path in imports.shared {
+        for path in [imports.page, imports.error] {
             let name = last_segment(path);
             if path == format!("{svc}::{name}") && shorten(&mut code, path, "") {
                 names.push(name);

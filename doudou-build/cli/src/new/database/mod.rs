@@ -195,7 +195,7 @@ fn remembered_options(options: &Conventions) -> String {
 /// Generates the code and the settings for the tables of a database, and prints what it finds.
 /// Reads the database without changing it.
 fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<Application> {
-    let (mut source, project_url, zone_setting) =
+    let source::Opened { connection: mut source, project_url, zone_setting } =
         source::open(url, arguments.conventions.local_time)?;
     let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
     let undeclarable: Vec<_> = omitted
@@ -407,7 +407,7 @@ fn annotate(file: &mut File, table: Option<&Table>, markers: &[Marker]) -> Resul
             row.path = format!("crate::domain::{}", item.ident);
             for (written, column) in item.fields.iter().zip(&table.columns) {
                 let position = row.fields.len();
-                let marker = markers.iter().find(|marker| marker.at == position);
+                let marker = markers.iter().find(|marker| marker.position == position);
                 row.fields.push(annotate_field(written, column, table, marker, &mut insertions));
             }
         }

@@ -37,6 +37,43 @@ fn holds_secret(name: &str) -> bool {
         || matches!(stem.unwrap_or(name), "pass" | "psw" | "pw" | "pwd_salt" | "salt")
 }
 
+/// Whether responses can omit a column. `#[serde(skip)]` needs a type with a default value, and
+/// callers need a row's key.
+fn can_be_hidden(table: &Table, column: &Column) -> bool {
+    let has_default_value = matches!(
+        column.ty,
+        Type::Text | Type::Native | Type::Bytes | Type::Uuid | Type::Json | Type::List(_)
+    );
+    has_default_value && table.key_columns().all(|key| key != column.name)
+}
+
+/// Whether a column's value can be a parameter in a URL.
+fn is_scalar(column: &Column) -> bool {
+    match column.ty {
+        Type::BigDecimal | Type::Duration | Type::Json | Type::List(_) => false,
+        // Geometries and vectors are bytes too.
+        Type::Bytes => match column.sql_type.as_deref() {
+            Some(sql) => sql.contains("binary") || sql.contains("blob"),
+            None => true,
+        },
+        _ => true,
+    }
+}
+
+/// Whether a B-tree or hash index has the column.
+fn is_indexed(table: &Table, column: &Column) -> bool {
+    let is_ordinary = |index: &&Index| {
+        index.kind != IndexKind::Fulltext
+            && index.method.as_deref().is_none_or(|method| ["btree", "hash"].contains(&method))
+    };
+    table.keys().filter(is_ordinary).flat_map(Index::columns).any(|name| name == column.name)
+}
+
+/// Returns `T` if `ty` is `wrapper<T>`.
+fn type_argument<'a>(ty: &'a str, wrapper: &str) -> Option<&'a str> {
+    ty.strip_prefix(wrapper)?.strip_prefix('<')?.strip_suffix('>')
+}
+
 pub(super) struct Resource {
     /// The table's name in routes and method names.
     pub(super) name: String,
@@ -108,13 +145,14 @@ impl Resource {
         }
         let primary =
             table.primary_key.as_ref().ok_or_else(|| failure!("it has no primary key"))?;
-        let key = primary.columns().map(|name| {
+        let mut key = Vec::new();
+        for name in primary.columns() {
             let field = fields.iter().find(|field| field.column.name == name && field.scalar);
-            field
-                .cloned()
-                .ok_or_else(|| failure!("the type of its key `{name}` doesn't fit in a path"))
-        });
-        let key = key.collect::<Result<_>>()?;
+            let Some(field) = field else {
+                return Err(failure!("the type of its key `{name}` doesn't fit in a path"));
+            };
+            key.push(field.clone());
+        }
 
         let mut module = name.clone();
         while !is_identifier(&module)
@@ -143,8 +181,10 @@ impl Resource {
 
     /// Whether a condition of the templates holds.
     pub(super) fn has(&self, part: &str) -> bool {
+        if let Some(negated) = part.strip_prefix('!') {
+            return !self.has(negated);
+        }
         match part {
-            _ if let Some(part) = part.strip_prefix('!') => !self.has(part),
             "domain" => self.row.starts_with("crate::domain::"),
             "update" if self.changeable().next().is_none() => false,
             _ => self.parts.contains(&part),
@@ -168,39 +208,23 @@ impl Resource {
 
 impl Field {
     pub(super) fn new(ident: String, ty: &str, column: &Column, table: &Table) -> Self {
-        let inner =
-            |ty: &str, start: &str| Some(ty.strip_prefix(start)?.strip_suffix('>')?.to_owned());
-        let required = inner(ty, "Option<");
-        let has_zero_dates = defaults_to_zero_date(column)
-            || is_date(column) && required.is_some() && !column.nullable;
-        let column = &Column { nullable: required.is_some(), ..column.clone() };
-        let ty = required.as_deref().unwrap_or(ty);
-        let document = inner(ty, "db::Json<");
-        let ty = document.as_deref().unwrap_or(ty).trim_start_matches("::").replace("<::", "<");
-        let scalar = match column.ty {
-            Type::BigDecimal | Type::Duration | Type::Json | Type::List(_) => false,
-            // Geometries and vectors are bytes too.
-            Type::Bytes => column
-                .sql_type
-                .as_deref()
-                .is_none_or(|sql| ["binary", "blob"].iter().any(|word| sql.contains(word))),
-            _ => true,
-        };
-        let is_ordered = |index: &&Index| {
-            index.kind != IndexKind::Fulltext
-                && index.method.as_deref().is_none_or(|method| ["btree", "hash"].contains(&method))
-        };
-        let mut columns = table.keys().filter(is_ordered).flat_map(Index::columns);
-        let indexed = columns.any(|name| name == column.name);
+        let in_option = type_argument(ty, "Option");
+        let is_option = in_option.is_some();
+        let ty = in_option.unwrap_or(ty);
+        let in_json = type_argument(ty, "db::Json");
+        let ty = in_json.unwrap_or(ty).trim_start_matches("::").replace("<::", "<");
+
+        // The field of a `NOT NULL` date is an `Option` in order to read zero dates.
+        let has_zero_dates =
+            defaults_to_zero_date(column) || (is_date(column) && is_option && !column.nullable);
+        // From here on, `nullable` describes the field's type.
+        let column = &Column { nullable: is_option, ..column.clone() };
+
+        let is_secret = holds_secret(&ident_text(&ident)) && can_be_hidden(table, column);
+        let scalar = is_scalar(column);
+        let indexed = is_indexed(table, column);
         // A page token can't tell a zero date from null.
         let is_ambiguous = column.nullable && has_zero_dates;
-        // `#[serde(skip)]` needs a type with a default value, and callers need a row's key.
-        let is_secret = holds_secret(&ident_text(&ident))
-            && matches!(
-                column.ty,
-                Type::Text | Type::Native | Type::Bytes | Type::Uuid | Type::Json | Type::List(_)
-            )
-            && table.key_columns().all(|key| key != column.name);
         let searchable =
             indexed && scalar && !is_secret && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);
         Self {
@@ -210,7 +234,7 @@ impl Field {
             role: Role::Ordinary,
             is_set_on_delete: false,
             now: None,
-            is_wrapped: document.is_some(),
+            is_wrapped: in_json.is_some(),
             ty,
             column: column.clone(),
             searchable,
@@ -252,15 +276,19 @@ impl Field {
 
     /// Returns the field's form in the body of an insert, where only an omission gets the default.
     pub(super) fn in_insert(&self) -> Presence {
-        let Self { column, has_zero_dates, .. } = self;
-        match (column.nullable, column.has_default()) {
-            _ if self.role == Role::Tenant => Presence::Required,
+        if self.role == Role::Tenant {
+            return Presence::Required;
+        }
+        let has_default = self.column.has_default();
+        if self.has_zero_dates {
             // Null stands for the zero date.
-            (_, true) if *has_zero_dates => Presence::Optional,
+            return if has_default { Presence::Optional } else { Presence::Required };
+        }
+        match (self.column.nullable, has_default) {
             (true, true) => Presence::Maybe,
             (false, true) => Presence::NeverNull,
-            (true, false) if !has_zero_dates => Presence::Optional,
-            _ => Presence::Required,
+            (true, false) => Presence::Optional,
+            (false, false) => Presence::Required,
         }
     }
 

@@ -89,7 +89,7 @@ impl ReadOnlyConnection {
     /// Returns the features of doudou-rt for this database. `Db::test` uses SQLite, so that is among
     /// them if it can hold the tables.
     pub(super) fn features(&self, tables: &[Table]) -> Vec<&'static str> {
-        let fits_sqlite = || Kind::Sqlite.check(tables).iter().all(|found| found.is_warning);
+        let fits_sqlite = || Kind::Sqlite.check(tables).iter().all(|problem| problem.is_warning);
         match self.connection.kind() {
             Kind::MySql => vec!["db-mysql", "db-sqlite"],
             Kind::Postgres if fits_sqlite() => vec!["db-pipeline", "db-postgres", "db-sqlite"],
@@ -99,23 +99,30 @@ impl ReadOnlyConnection {
     }
 }
 
-/// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
-/// returns a value for `DATABASE_URL` that is valid in any folder, and one for `DB_TIME_ZONE` if the
-/// project needs it: that of the environment or the URL, or this machine's for `--local-time`.
-pub(super) fn open(
-    given: &str,
-    is_local: bool,
-) -> Result<(ReadOnlyConnection, String, Option<String>)> {
+/// An open database, with the settings that lead a new project to it.
+pub(super) struct Opened {
+    pub(super) connection: ReadOnlyConnection,
+    /// A value for `DATABASE_URL` that is valid in any folder.
+    pub(super) project_url: String,
+    /// The value for `DB_TIME_ZONE`, if the project needs one: the zone of the environment or the
+    /// URL, or this machine's for `--local-time`.
+    pub(super) zone_setting: Option<String>,
+}
+
+/// Opens a URL or the path of a SQLite file. The database is neither changed nor created.
+pub(super) fn open(given: &str, wants_local_time: bool) -> Result<Opened> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
         None => (given.to_owned(), ""),
     };
     // `PGTZ` is a person's preference, which must not become the project's zone.
-    let variables = |name: &str| std::env::var(name).ok().filter(|_| name != "PGTZ");
+    let variables = |name: &str| if name == "PGTZ" { None } else { std::env::var(name).ok() };
     let parse = |url: &str| Target::parse_with(&format!("{url}{options}"), &variables);
-    let (pasted, warnings) = parse(&url).context(UNREADABLE)?;
+    let (given_target, warnings) = parse(&url).context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
-    let zone = project_zone(&pasted, is_local)?;
+
+    // Connect with the URL and the zone that the project gets.
+    let zone = project_zone(&given_target, wants_local_time)?;
     let url = without_local(&url, zone.is_some());
     let (mut target, _) = parse(&url).context(UNREADABLE)?;
     let declared = |name: &str| {
@@ -123,7 +130,9 @@ pub(super) fn open(
         Ok(value.map(Variable::exported))
     };
     target.read_zone(&declared).context(UNREADABLE)?;
-    // `jdbc:` alone declares a zone too.
+
+    // Check that `DB_TIME_ZONE` alone gives the same times. For that, remove all that declares a
+    // zone in the URL: its parameters, and `jdbc:`.
     let address = url.split('?').next().unwrap_or_default().trim_start_matches("jdbc:");
     if target.kind().computes_in_session_zone()
         && let Ok((mut plain, _)) = parse(address)
@@ -136,7 +145,8 @@ pub(super) fn open(
             target.zone_parameters()
         ));
     }
-    Ok((ReadOnlyConnection::open(&target)?, url, zone))
+    let connection = ReadOnlyConnection::open(&target)?;
+    Ok(Opened { connection, project_url: url, zone_setting: zone })
 }
 
 fn exported(name: &str) -> Option<String> {
@@ -145,14 +155,19 @@ fn exported(name: &str) -> Option<String> {
 
 /// Returns the value of `DB_TIME_ZONE` for a new project. The URL goes into a file that colleagues
 /// and production don't have, and `Local` would mean another zone there.
-fn project_zone(target: &Target, is_local: bool) -> Result<Option<String>> {
+fn project_zone(target: &Target, wants_local_time: bool) -> Result<Option<String>> {
     let Some(declaration) = target.declaration() else { return Ok(None) };
     match (exported(TIME_ZONE.about.name), target.zone()) {
         (Some(zone), _) if !settings::is_local(&zone) => Ok(Some(zone)),
         (None, Some(zone)) if !declaration.is_local() => {
-            Ok((!zone.is_utc()).then(|| zone.to_string()))
+            if zone.is_utc() {
+                Ok(None)
+            } else {
+                Ok(Some(zone.to_string()))
+            }
         }
-        (None, None) if !is_local => Ok(None),
+        (None, None) if !wants_local_time => Ok(None),
+        // The environment, the URL or `--local-time` asks for the zone of this machine.
         _ => {
             let name = local_name().ok_or_else(|| {
                 failure!("the time zone of this machine has no name that the project could keep")

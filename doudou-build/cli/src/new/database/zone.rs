@@ -19,6 +19,7 @@ const ONLY_GENERATED: &str = "only the generated methods and soft deletes write 
 
 impl Recogniser {
     /// Whether generated code must compute the local time for a column without a time zone.
+    /// If that column gets UTC for lack of any setting, this is noted for [`Self::report_zone`].
     pub(super) fn is_local(&mut self) -> bool {
         self.assumes_utc = self.zone.is_none() && !self.options.local_time;
         self.computes_local_time()
@@ -30,13 +31,15 @@ impl Recogniser {
 
     /// Whether a time that generated code formats as a text is in the zone of the process.
     pub(super) fn formats_local_time(&mut self, place: &str) -> bool {
-        let Some(zone) = self.zone.as_ref().filter(|zone| !zone.is_utc()) else {
-            return self.is_local();
-        };
-        output::warning(format!(
-            "{place} is a text in the zone of the process: run it with `TZ={zone}`"
-        ));
-        true
+        if let Some(zone) = &self.zone
+            && !zone.is_utc()
+        {
+            output::warning(format!(
+                "{place} is a text in the zone of the process: run it with `TZ={zone}`"
+            ));
+            return true;
+        }
+        self.is_local()
     }
 
     /// Says in which zone times are written. `mismatch` is a warning that something contradicts it.
@@ -47,11 +50,16 @@ impl Recogniser {
                 "all times without a zone are in the local time of {zone}: docs/reference/time-zones.md \
                  has the rules"
             )),
-            None if self.options.local_time => return output::warning(ONLY_GENERATED),
+            None if self.options.local_time => {
+                output::warning(ONLY_GENERATED);
+                return;
+            }
             None if self.assumes_utc && mismatch.is_none() => output::warning(UTC),
             None => {}
         }
-        mismatch.into_iter().for_each(output::warning);
+        if let Some(mismatch) = mismatch {
+            output::warning(mismatch);
+        }
     }
 }
 
@@ -73,15 +81,20 @@ pub(super) fn without_local(url: &str, has_setting: bool) -> String {
         |name: &str| name.eq_ignore_ascii_case("loc") || name.to_lowercase().contains("zone");
     let names = parameters.split('&').filter_map(|parameter| parameter.split('=').next());
     let is_needless = has_setting && names.filter(|name| is_zone(name)).count() == 1;
-    let kept = parameters.split('&').filter_map(|parameter| match parameter.split_once('=') {
-        Some((name, value)) if is_zone(name) && is_local(value) => {
-            let zone = local_name().map_or(value.to_owned(), |zone| zone.replace('+', "%2B"));
-            (!is_needless).then(|| format!("{name}={zone}"))
+
+    let mut kept = Vec::new();
+    for parameter in parameters.split('&') {
+        match parameter.split_once('=') {
+            Some((name, value)) if is_zone(name) && is_local(value) => {
+                if is_needless {
+                    continue;
+                }
+                let zone = local_name().map_or(value.to_owned(), |zone| zone.replace('+', "%2B"));
+                kept.push(format!("{name}={zone}"));
+            }
+            _ => kept.push(parameter.to_owned()),
         }
-        _ => Some(parameter.to_owned()),
-    });
-    match &*kept.collect::<Vec<_>>().join("&") {
-        "" => address.to_owned(),
-        kept => format!("{address}?{kept}"),
     }
+    let query = kept.join("&");
+    if query.is_empty() { address.to_owned() } else { format!("{address}?{query}") }
 }

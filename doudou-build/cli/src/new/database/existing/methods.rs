@@ -11,12 +11,13 @@ use doudou_schema::declared::{Table, Type};
 use quote::ToTokens;
 use regex::{Captures, Regex};
 use syn::spanned::Spanned;
-use syn::{Attribute, Item, ItemImpl, ItemTrait, TraitItem};
+use syn::{Attribute, Item, ItemFn, ItemImpl, ItemStruct, ItemTrait, TraitItem};
 
 use super::layout;
 use crate::files::TextFile;
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Definition, Scope};
+use crate::new::database::attributes::Insertions;
 use crate::new::database::code::{for_table, requests, shared_types};
 use crate::new::database::handlers::{Handlers, Imports, Layout};
 use crate::new::database::resource::{Field, Resource, Role};
@@ -55,6 +56,100 @@ fn compact(code: &impl ToTokens) -> String {
     code.to_token_stream().to_string().replace(' ', "")
 }
 
+/// Returns the struct for which `block` implements a trait, if the package declares it.
+fn state_of(crates: &mut Crates, scope: Scope, block: &ItemImpl) -> Option<ItemStruct> {
+    let syn::Type::Path(ty) = &*block.self_ty else { return None };
+    let Definition::Item(module, index) = crates.resolve(scope, &segments_of(&ty.path)) else {
+        return None;
+    };
+    let Item::Struct(state) = &*crates.item(module, index) else { return None };
+    Some(state.clone())
+}
+
+/// Returns the names of the fields of the type `Db`. If one is called `db`, the others are omitted.
+fn database_fields(state: &ItemStruct) -> Vec<String> {
+    let mut names = Vec::new();
+    for field in &state.fields {
+        if let syn::Type::Path(ty) = &field.ty
+            && ends_with(&ty.path, &["Db"])
+            && let Some(name) = &field.ident
+        {
+            names.push(name.to_string());
+        }
+    }
+    if names.iter().any(|name| name == "db") {
+        names.retain(|name| name == "db");
+    }
+    names
+}
+
+/// Whether a method's route is `verb` and `/name`, followed by this number of parameters.
+fn has_route(method: &Method, verb: Verb, name: &str, parameters: usize) -> bool {
+    let [Segment::Literal(first), rest @ ..] = &method.path.segments[..] else { return false };
+    method.verb == verb
+        && first == name
+        && rest.len() == parameters
+        && rest.iter().all(|segment| matches!(segment, Segment::Param(_)))
+}
+
+/// Finds `async fn connect() -> client` in a file of tests.
+fn connect_function(file: &TextFile, client: &str) -> Option<ItemFn> {
+    let signature = format!("asyncfnconnect()->{client}");
+    file.parse_rust().ok()?.items.into_iter().find_map(|item| match item {
+        Item::Fn(function) if compact(&function.sig) == signature => Some(function),
+        _ => None,
+    })
+}
+
+/// Whether an insert accepts `Default::default()` for a field, as the generated test sends it.
+fn accepts_default(field: &Field, table: &Table) -> bool {
+    let Field { column, ty, .. } = field;
+    let may_be_omitted = field.in_insert().may_be_omitted();
+    let is_foreign_key = table.foreign_keys.iter().any(|key| key.columns.contains(&column.name));
+    if is_foreign_key {
+        return may_be_omitted && column.nullable;
+    }
+    let is_simple = matches!(
+        column.ty,
+        Type::Bool | Type::Int { .. } | Type::Double | Type::Decimal | Type::Text | Type::Uuid
+    );
+    may_be_omitted || (is_simple && !ty.starts_with("crate::"))
+}
+
+/// An implementation of the trait, with one database of its state. [`Site`] describes the fields.
+struct Candidate {
+    scope: Scope,
+    block: ItemImpl,
+    db: String,
+    is_plain: bool,
+}
+
+/// The generated method that reads a page of rows.
+struct Paging {
+    method: String,
+    /// The path of its page type, in the crate of the trait.
+    page: String,
+    /// The path of its error type, in the crate of the trait.
+    error: String,
+}
+
+/// The library of a package, through which its tests reach the service. Empty without a library.
+#[derive(Default)]
+struct Library {
+    /// The name of the crate in Rust code.
+    name: String,
+    /// The text of its root file.
+    root: String,
+}
+
+impl Library {
+    fn read(package: &Package) -> Result<Self> {
+        let Some(target) = package.targets_of("lib").next() else { return Ok(Self::default()) };
+        let root = TextFile::read(&target.src_path)?.text;
+        Ok(Self { name: target.name.replace('-', "_"), root })
+    }
+}
+
 /// A service's trait and its implementation, as the files have them now.
 pub(super) struct Site<'a> {
     service: &'a Service,
@@ -76,31 +171,20 @@ impl<'a> Site<'a> {
     pub(super) fn read(package: &Package, service: &'a Service) -> Result<Self> {
         let mut crates = Crates::read(package)?;
         let (home, declaration) = crates.find_trait(service)?;
-        let mut found = Vec::new();
+        let mut candidates = Vec::new();
         for (scope, block) in implementations(&mut crates, home, service) {
-            if let syn::Type::Path(ty) = &*block.self_ty
-                && (scope.tree == home.tree || crates.is_in_declarations(home))
-                && block.generics.params.is_empty()
-                && let Definition::Item(module, index) =
-                    crates.resolve(scope, &segments_of(&ty.path))
-                && let Item::Struct(state) = &*crates.item(module, index)
-            {
-                let is_db = |field: &&syn::Field| matches!(&field.ty, syn::Type::Path(ty) if ends_with(&ty.path, &["Db"]));
-                let mut fields: Vec<_> = state
-                    .fields
-                    .iter()
-                    .filter(is_db)
-                    .filter_map(|field| field.ident.as_ref())
-                    .collect();
-                let has_usual = fields.iter().any(|name| *name == "db");
-                fields.retain(|name| !has_usual || *name == "db");
-                let is_plain = state.fields.len() == 1 && compact(&state.fields).contains("pubdb:");
-                found.extend(
-                    fields.iter().map(|db| (scope, block.clone(), db.to_string(), is_plain)),
-                );
+            let is_in_supported_crate = scope.tree == home.tree || crates.is_in_declarations(home);
+            if !is_in_supported_crate || !block.generics.params.is_empty() {
+                continue;
+            }
+            let Some(state) = state_of(&mut crates, scope, &block) else { continue };
+            let is_plain = state.fields.len() == 1 && compact(&state.fields).contains("pubdb:");
+            for db in database_fields(&state) {
+                candidates.push(Candidate { scope, block: block.clone(), db, is_plain });
             }
         }
-        let Ok([(scope, block, db, is_plain)]) = <[_; 1]>::try_from(found) else {
+
+        let Ok([Candidate { scope, block, db, is_plain }]) = <[_; 1]>::try_from(candidates) else {
             return Err(failure!("can't tell which database the methods of `{}` use", service.name)
                 .help("implement the trait in its own crate, for one struct with a field `db: Db` and no generics"));
         };
@@ -153,21 +237,19 @@ impl<'a> Site<'a> {
     /// Describes the methods that a table lacks. Returns `None` if an earlier run has added them.
     pub(super) fn resource(&self, binding: &TableBinding) -> Result<Option<Resource>> {
         let TableBinding { table, module, layout, .. } = binding;
-        let import = pattern(&format!("::(r#)?{}astable;$", regex::escape(module)));
-        let folder = self.child("mod").with_file_name("");
-        if self.crates.items().iter().any(|(scope, item)| {
-            matches!(&**item, Item::Use(item) if import.is_match(&compact(item)))
-                && self.crates.file(*scope).parent() == Some(&*folder)
-        }) {
+        if self.has_requests_for(module) {
             return Ok(None);
-        } else if table.is_view {
+        }
+        if table.is_view {
             return Err(failure!("it is a view"));
-        } else if table.tenant().is_some() {
+        }
+        if table.tenant().is_some() {
             return Err(failure!(
                 "it has tenants, and only your code knows the tenant of a caller: generate the \
                  methods before you add `#[dd(tenant)]`, as in docs/guides/crud.md#tables-with-tenants"
             ));
         }
+
         let fields = binding.fields.iter().zip(&table.columns).map(|(written, column)| {
             let mut field = Field::new(written.ident.clone(), &written.ty, column, table);
             field.access.clone_from(&written.access);
@@ -179,44 +261,54 @@ impl<'a> Site<'a> {
             let needs_file = self.layout == Layout::FilePerTable;
             self.child(name).exists()
                 || self.is_in_scope(name)
-                || needs_file && layout::is_taken(&self.crates, self.scope, name)
+                || (needs_file && layout::is_taken(&self.crates, self.scope, name))
         };
         let name = module.trim_end_matches('_');
         let mut resource =
             Resource::new(table, name.to_owned(), layout.path.clone(), fields.collect(), is_taken)?;
-        let keys = resource.key.len();
-        for (part, verb, keys) in [
+        self.omit_existing_methods(&mut resource);
+        let lacks_methods = resource.parts.iter().any(|part| resource.has(part));
+        if lacks_methods { Ok(Some(resource)) } else { Ok(None) }
+    }
+
+    /// Whether a file in the folder of the requests imports the ORM's `module` as `table`, as the
+    /// generated requests do.
+    fn has_requests_for(&self, module: &str) -> bool {
+        let import = pattern(&format!("::(r#)?{}astable;$", regex::escape(module)));
+        let folder = self.child("mod").with_file_name("");
+        self.crates.items().iter().any(|(scope, item)| {
+            matches!(&**item, Item::Use(item) if import.is_match(&compact(item)))
+                && self.crates.file(*scope).parent() == Some(&*folder)
+        })
+    }
+
+    /// Removes the operations of a resource whose name or route a method has already.
+    fn omit_existing_methods(&self, resource: &mut Resource) {
+        let name = &resource.name;
+        let key_length = resource.key.len();
+        for (part, verb, parameters) in [
             ("list", Verb::Get, 0),
-            ("get", Verb::Get, keys),
+            ("get", Verb::Get, key_length),
             ("add", Verb::Post, 0),
-            ("delete", Verb::Delete, keys),
-            ("update", Verb::Put, keys),
+            ("delete", Verb::Delete, key_length),
+            ("update", Verb::Put, key_length),
         ] {
-            let has_route = |method: &Method| match &method.path.segments[..] {
-                [Segment::Literal(first), rest @ ..] if method.verb == verb && first == name => {
-                    rest.len() == keys
-                        && rest.iter().all(|segment| matches!(segment, Segment::Param(_)))
-                }
-                _ => false,
-            };
-            let mut methods = self.service.methods.iter();
-            if let Some(own) =
-                methods.find(|method| method.name == format!("{part}_{name}") || has_route(method))
-            {
-                output::line(format_args!("Kept your method `{}`", own.name));
+            let existing = self.service.methods.iter().find(|method| {
+                method.name == format!("{part}_{name}") || has_route(method, verb, name, parameters)
+            });
+            if let Some(existing) = existing {
+                output::line(format_args!("Kept your method `{}`", existing.name));
                 resource.parts.retain(|other| *other != part);
             }
         }
-        Ok(Some(resource).filter(|resource| resource.parts.iter().any(|part| resource.has(part))))
     }
 
     fn is_in_scope(&self, name: &str) -> bool {
         self.crates.is_in_scope(self.home, name)
     }
 
-    /// Finds the generated method that reads a page. Returns its name, and the paths of its page
-    /// and its error in the crate of the trait.
-    fn paging(&mut self) -> Option<[String; 3]> {
+    /// Finds the generated method that reads a page, by its signature.
+    fn paging(&mut self) -> Option<Paging> {
         let signature = pattern(
             r"asyncfn(\w+)<T:[\w:]*Keyed>\(&self,query:[\w:]*Query<T>,token:Option<String>,size:Option<u32>,?\)->[\w:]*Result<([\w:]+)<T>,([\w:]+)>",
         );
@@ -232,7 +324,7 @@ impl<'a> Site<'a> {
             let definition = self.crates.resolve(self.scope, &paths::split(path));
             self.crates.full_path(&definition, self.home)
         });
-        Some([name.to_owned(), page?, error?])
+        Some(Paging { method: name.to_owned(), page: page?, error: error? })
     }
 
     /// Completes code for a module, with the shortest paths that are valid there. Its paths are those
@@ -244,14 +336,17 @@ impl<'a> Site<'a> {
         );
         let result = if is_usual { "Result" } else { "std::result::Result" };
         let code = fill(code, &[("Result", result), ("db", &self.db)]);
-        let shorten = |found: &Captures<'_>| {
-            let path = paths::split(&self.path_in(scope, &found[0]));
-            let meant = self.crates.resolve(scope, &path);
-            let start =
-                (0..path.len()).rfind(|at| self.crates.resolve(scope, &path[*at..]) == meant);
-            path[start.unwrap_or(0)..].join("::")
-        };
+        let shorten = |captures: &Captures<'_>| self.shortest_path(scope, &captures[0]);
         pattern(CRATE_PATH).replace_all(&code, shorten).into_owned()
+    }
+
+    /// Returns the shortest ending of a path of the trait's crate that means the same in `scope`.
+    fn shortest_path(&mut self, scope: Scope, path: &str) -> String {
+        let segments = paths::split(&self.path_in(scope, path));
+        let meant = self.crates.resolve(scope, &segments);
+        let start = (0..segments.len())
+            .rfind(|&start| self.crates.resolve(scope, &segments[start..]) == meant);
+        segments[start.unwrap_or(0)..].join("::")
     }
 
     /// Rewrites a path of the trait's crate for a module that may be in another crate.
@@ -268,75 +363,92 @@ impl<'a> Site<'a> {
         journal: &mut Journal<'_>,
     ) -> Result<()> {
         let items = self.crates.items();
-        let home = self.crates.file(self.home);
+        let type_names: Vec<String> = items.iter().filter_map(|(_, item)| ident(item)).collect();
         let mut edits = Vec::new();
         if ["list", "add", "update"].iter().any(|part| resource.has(part)) {
-            let call =
-                pattern(&format!(r#"include_tables!.*mod(\w+),"{}""#, regex::escape(domain)));
-            let root = self.crates.root(self.home.tree);
-            let dao =
-                items.iter().filter(|(scope, _)| Some(*scope) == root).find_map(|(_, item)| {
-                    Some(format!("crate::{}", &call.captures(&compact(&**item))?[1]))
-                });
-            let dao = dao.ok_or_else(|| {
-                failure!("the crate's root has no `include_tables!`").help("move that line there")
-            })?;
+            let dao = self.dao_path(domain)?;
             let may_cross_crates =
                 self.layout == Layout::FilePerTable || self.crates.is_in_declarations(self.home);
             let visibility = if may_cross_crates { "pub" } else { "pub(crate)" };
             journal.write(&self.child(&resource.module), &requests(resource, &dao, visibility))?;
             let line = format!("pub mod {};", resource.module);
-            edits.push((home.clone(), vec![self.declare_module(self.home, &line)]));
+            edits.push((self.crates.file(self.home), vec![self.declare_module(self.home, &line)]));
         }
         if self.paging().is_none() {
-            // Equal names would change the schema names of the existing types.
-            let free = |name: &str| {
-                let mut name = name.to_owned();
-                while self.is_in_scope(&name)
-                    || items.iter().any(|scoped_item| {
-                        ident(&scoped_item.1).is_some_and(|own| own.starts_with(&name))
-                    })
-                {
-                    name.insert_str(0, "Crud");
-                }
-                name
-            };
-            let [page, error] = ["Page", "ApiError"].map(free);
-            let case: String = resource
-                .case
-                .iter()
-                .map(|case| format!("\n#[serde(rename_all = {case:?})]"))
-                .collect();
-            let values = [("Page", &*page), ("Error", &error), ("case", &case)];
-            let types = shared_types(&values, Some(self.service));
-            edits.push((
-                home,
-                vec![(self.declaration.span().byte_range().end, format!("\n{}", types.trim_end()))],
-            ));
-            let [page, error] = [page, error].map(|name| format!("{}::{name}", self.module()));
-            let values = [("page", "page_of_rows"), ("Page", &page), ("Error", &error)];
-            let paging = self.localise(&fill(template!("tables/page.rs.in"), &values), self.scope);
-            // This path is filled in last, because it isn't one of the trait's crate.
-            let mut paging = fill(&paging, &[("App", &compact(&self.block.self_ty))]);
-            if !resource.has("list") {
-                paging.insert_str(0, "#[allow(dead_code)] // Until a table gets a list.\n");
-            }
-            let end = self.block.span().byte_range().end;
-            edits.push((
-                self.crates.file(self.scope),
-                vec![(end, format!("\n\n{}", paging.trim_end()))],
-            ));
+            edits.extend(self.paging_edits(resource, &type_names));
         }
         journal.insert(edits)
     }
 
+    /// Returns the path of the module that `include_tables!` declares for a domain.
+    fn dao_path(&self, domain: &str) -> Result<String> {
+        let call = pattern(&format!(r#"include_tables!.*mod(\w+),"{}""#, regex::escape(domain)));
+        let root = self.crates.root(self.home.tree);
+        for (scope, item) in self.crates.items() {
+            if Some(scope) != root {
+                continue;
+            }
+            let code = compact(&*item);
+            if let Some(captures) = call.captures(&code) {
+                return Ok(format!("crate::{}", &captures[1]));
+            }
+        }
+        Err(failure!("the crate's root has no `include_tables!`").help("move that line there"))
+    }
+
+    /// Returns the edits that add the page and the error after the trait, and the method that reads
+    /// a page after the implementation. `type_names` has the package's types and traits.
+    fn paging_edits(
+        &mut self,
+        resource: &Resource,
+        type_names: &[String],
+    ) -> Vec<(PathBuf, Insertions)> {
+        let page = self.free_type_name("Page", type_names);
+        let error = self.free_type_name("ApiError", type_names);
+        let case = match &resource.case {
+            Some(case) => format!("\n#[serde(rename_all = {case:?})]"),
+            None => String::new(),
+        };
+        let values = [("Page", &*page), ("Error", &error), ("case", &case)];
+        let types = shared_types(&values, Some(self.service));
+
+        let page_path = format!("{}::{page}", self.module());
+        let error_path = format!("{}::{error}", self.module());
+        let values = [("page", "page_of_rows"), ("Page", &page_path), ("Error", &error_path)];
+        let method = self.localise(&fill(template!("tables/page.rs.in"), &values), self.scope);
+        // This path is filled in last, because it isn't one of the trait's crate.
+        let mut method = fill(&method, &[("App", &compact(&self.block.self_ty))]);
+        if !resource.has("list") {
+            method.insert_str(0, "#[allow(dead_code)] // Until a table gets a list.\n");
+        }
+
+        let after_trait =
+            (self.declaration.span().byte_range().end, format!("\n{}", types.trim_end()));
+        let after_block =
+            (self.block.span().byte_range().end, format!("\n\n{}", method.trim_end()));
+        vec![
+            (self.crates.file(self.home), vec![after_trait]),
+            (self.crates.file(self.scope), vec![after_block]),
+        ]
+    }
+
+    /// Puts `Crud` before a name until the trait's module doesn't use it, and no type's name begins
+    /// with it. Equal names would change the schema names of the existing types.
+    fn free_type_name(&self, name: &str, existing: &[String]) -> String {
+        let mut name = name.to_owned();
+        while self.is_in_scope(&name) || existing.iter().any(|other| other.starts_with(&name)) {
+            name.insert_str(0, "Crud");
+        }
+        name
+    }
+
     /// Returns the offset and the text that add a `mod` item to those of a module.
     fn declare_module(&self, scope: Scope, line: &str) -> (usize, String) {
-        let own = self.crates.trees[scope.tree].items(scope.module);
-        let module = own
+        let items = self.crates.trees[scope.tree].items(scope.module);
+        let module = items
             .iter()
             .find(|item| matches!(&***item, Item::Mod(module) if module.content.is_none()));
-        let start = module.or(own.first()).map_or(0, |item| item.span().byte_range().start);
+        let start = module.or(items.first()).map_or(0, |item| item.span().byte_range().start);
         let gap = if module.is_some() { "" } else { "\n" };
         (start, format!("{line}\n{gap}"))
     }
@@ -347,14 +459,14 @@ impl<'a> Site<'a> {
         resource: &Resource,
         journal: &mut Journal<'_>,
     ) -> Result<()> {
-        let [method, page, error] =
+        let paging =
             self.paging().ok_or_else(|| failure!("can't find the types of a page and an error"))?;
         let access = self.access();
         let values = [
             ("svc", self.module()),
-            ("page", &method),
-            ("Page", &page),
-            ("Error", &error),
+            ("page", &paging.method),
+            ("Page", &paging.page),
+            ("Error", &paging.error),
             ("access", &access),
         ];
         let declarations = for_table(template!("tables/declarations.rs.in"), resource, &values);
@@ -368,7 +480,7 @@ impl<'a> Site<'a> {
         let in_implementation = match self.layout {
             Layout::OneFile => vec![(end_of_block, handlers.methods())],
             Layout::FilePerTable => {
-                let file = self.handlers_file(resource, &code, [&page, &error]);
+                let file = self.handlers_file(resource, &code, &paging);
                 journal.write(&self.crates.child_file(self.scope, module), &file)?;
                 vec![
                     self.declare_module(self.scope, &format!("mod {module};")),
@@ -383,12 +495,12 @@ impl<'a> Site<'a> {
     }
 
     /// Returns the file with the handlers in `code`, for a child of the implementation's module.
-    /// `shared` has the paths of the page and the error.
-    fn handlers_file(&mut self, resource: &Resource, code: &str, shared: [&str; 2]) -> String {
+    fn handlers_file(&mut self, resource: &Resource, code: &str, paging: &Paging) -> String {
         let code = fill(code, &[("Result", "Result"), ("db", &self.db)]);
-        let rewrite = |found: &Captures<'_>| self.path_in(self.scope, &found[0]);
+        let rewrite = |captures: &Captures<'_>| self.path_in(self.scope, &captures[0]);
         let code = pattern(CRATE_PATH).replace_all(&code, rewrite).into_owned();
-        let [page, error] = shared.map(|path| self.path_in(self.scope, path));
+        let page = self.path_in(self.scope, &paging.page);
+        let error = self.path_in(self.scope, &paging.error);
         let svc = self.path_in(self.scope, self.module());
         let written = compact(&self.block.self_ty);
         let state = if written.contains("::") {
@@ -398,7 +510,7 @@ impl<'a> Site<'a> {
             format!("super::{written}")
         };
         Handlers(code)
-            .file(&resource.name, &Imports { state: &state, svc: &svc, shared: [&page, &error] })
+            .file(&resource.name, &Imports { state: &state, svc: &svc, page: &page, error: &error })
     }
 
     /// Appends tests to tests/api.rs. They write only if its `connect` uses `Db::test`.
@@ -409,90 +521,76 @@ impl<'a> Site<'a> {
         journal: &mut Journal<'_>,
     ) -> Result<()> {
         let path = journal.package.folder().join("tests/api.rs");
-        let library =
-            journal.package.targets_of("lib").next().map(|target| target.name.replace('-', "_"));
-        let library = library.unwrap_or_default();
-        let root = journal
-            .package
-            .targets_of("lib")
-            .next()
-            .map(|target| TextFile::read(&target.src_path))
-            .transpose()?;
-        let is_public = |code: &str| root.as_ref().is_some_and(|root| root.text.contains(code));
-        let is_reexported = |module: &str| self.crates.reexports(self.scope.tree, module);
-        let svc = self.module().trim_start_matches("crate::");
-        let needs_auth = self.service.methods.iter().any(|method| !method.security.is_empty());
-        // An imported project has this authenticator.
-        let has_auth = (is_public("pub mod auth;") || is_reexported("auth"))
-            && TextFile::read(&journal.package.declarations().folder().join("src/auth.rs"))
-                .is_ok_and(|file| file.text.contains("pub struct Auth;"));
+        let library = Library::read(journal.package)?;
         if !path.exists()
-            && (has_auth || !needs_auth)
             && resource.has("list")
-            && self.is_plain
-            && is_public("::App;")
-            && (is_public("pub mod api,") || is_reexported("api"))
+            && let Some(text) = self.new_test_file(journal.package, &library)
         {
-            let auth = if needs_auth { format!(", {library}::auth::Auth") } else { String::new() };
-            let values = [
-                ("module", &*library),
-                ("auth", &auth),
-                ("Service", &self.service.name),
-                ("tests", ""),
-            ];
-            journal.write(&path, &fill(template!("tables/tests.rs.in"), &values))?;
+            journal.write(&path, &text)?;
         }
+
         let client = format!("{}Client", self.service.name);
-        let found = TextFile::read(&path).ok().and_then(|file| {
-            file.parse_rust().ok()?.items.into_iter().find_map(|item| match item {
-                Item::Fn(function)
-                    if compact(&function.sig) == format!("asyncfnconnect()->{client}") =>
-                {
-                    Some((file.text.len(), function))
-                }
-                _ => None,
-            })
-        });
-        let Some((end, connect)) = found else {
+        let file = TextFile::read(&path).ok();
+        let connect = file.as_ref().and_then(|file| connect_function(file, &client));
+        let (Some(file), Some(connect)) = (file, connect) else {
             output::warning(format!(
                 "no test was added: tests/api.rs has no `async fn connect() -> {client}`"
             ));
             return Ok(());
         };
-        // The test inserts the default value of each type.
-        let takes_default = |field @ Field { column, ty, .. }: &Field| {
-            let is_simple = matches!(
-                column.ty,
-                Type::Bool
-                    | Type::Int { .. }
-                    | Type::Double
-                    | Type::Decimal
-                    | Type::Text
-                    | Type::Uuid
-            );
-            let refers = table.foreign_keys.iter().any(|key| key.columns.contains(&column.name));
-            field.in_insert().may_be_omitted() && (column.nullable || !refers)
-                || !refers && is_simple && !ty.starts_with("crate::")
-        };
-        if compact(&connect).contains("Db::test(")
-            && !compact(&connect).contains("from_env")
-            && (is_public(&self.module().replacen("crate::", "pub mod ", 1)) || is_reexported(svc))
-            && table.checks.is_empty()
-            && resource.insertable().all(takes_default)
-        {
+
+        let connect = compact(&connect);
+        let has_test_database = connect.contains("Db::test(") && !connect.contains("from_env");
+        let are_requests_public =
+            library.root.contains(&self.module().replacen("crate::", "pub mod ", 1))
+                || self.is_reexported(self.module().trim_start_matches("crate::"));
+        let accepts_default_row = table.checks.is_empty()
+            && resource.insertable().all(|field| accepts_default(field, table));
+        if has_test_database && are_requests_public && accepts_default_row {
             resource.parts.push("writes");
         }
+
         let ignore = if self.is_protected() {
             "\n#[ignore = \"give the client credentials first\"]"
         } else {
             ""
         };
-        let module = self.module().replacen("crate", &library, 1);
+        let module = self.module().replacen("crate", &library.name, 1);
         let tests = for_table(
             template!("tables/test.rs.in"),
             resource,
             &[("svc", &module), ("ignore", ignore)],
         );
-        journal.insert(vec![(path, vec![(end, tests)])])
+        journal.insert(vec![(path, vec![(file.text.len(), tests)])])
+    }
+
+    /// Returns a tests/api.rs without tests, or `None` if it couldn't create the server.
+    fn new_test_file(&self, package: &Package, library: &Library) -> Option<String> {
+        let can_create_state = self.is_plain && library.root.contains("::App;");
+        let has_api = library.root.contains("pub mod api,") || self.is_reexported("api");
+        let needs_auth = self.service.methods.iter().any(|method| !method.security.is_empty());
+        // An imported project has this authenticator.
+        let has_auth = (library.root.contains("pub mod auth;") || self.is_reexported("auth"))
+            && TextFile::read(&package.declarations().folder().join("src/auth.rs"))
+                .is_ok_and(|file| file.text.contains("pub struct Auth;"));
+        let lacks_auth = needs_auth && !has_auth;
+        if !can_create_state || !has_api || lacks_auth {
+            return None;
+        }
+
+        let auth =
+            if needs_auth { format!(", {}::auth::Auth", library.name) } else { String::new() };
+        let values = [
+            ("module", &*library.name),
+            ("auth", &auth),
+            ("Service", &self.service.name),
+            ("tests", ""),
+        ];
+        Some(fill(template!("tables/tests.rs.in"), &values))
+    }
+
+    /// Whether the implementation's crate re-exports a module of the separate declarations.
+    fn is_reexported(&self, module: &str) -> bool {
+        self.crates.reexports(self.scope.tree, module)
     }
 }

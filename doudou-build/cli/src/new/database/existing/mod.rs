@@ -7,7 +7,7 @@ mod layout;
 mod methods;
 mod structs;
 
-use doudou_build::model::Method;
+use doudou_build::model::{Method, Service};
 use toml_edit::Item;
 
 use super::conventions::Recogniser;
@@ -24,6 +24,9 @@ use structs::Domain;
 const ANY_LOGIN: &str = "every authenticated caller can read and change all rows through the new \
     methods: add `#[roles]`, or check the owner in each, before you deploy them";
 
+/// The table of Cargo.toml that remembers the options.
+const OPTIONS_TABLE: &str = "package.metadata.doudou";
+
 pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let workspace = Workspace::load()?;
     let package = workspace.select(&arguments.selection)?;
@@ -31,6 +34,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let services = Declared::read(package.folder(), arguments.service.as_deref())?;
     let declared = Declared::only(&services)?;
     let service = &declared.model;
+
     let mut journal = Journal::new(package);
     let mut domain = Domain::read(package)?;
     let given = &arguments.conventions;
@@ -50,65 +54,77 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
             output::line(format_args!("`{}` has its methods already", binding.table.name));
             continue;
         };
-        resource.case = (!declared.is_snake).then(|| "camelCase".to_owned());
+        if !declared.is_snake {
+            resource.case = Some("camelCase".to_owned());
+        }
         structs::check_soft_delete(binding, &mut recogniser).map_err(failed)?;
         structs::add_serde(&mut resource, &mut journal).map_err(failed)?;
         recogniser.note_tenants(&binding.table);
         recogniser.stamp(&binding.table, &mut resource);
+        // Each edit moves the code after it, so the files are read again.
         Site::read(package, service)?.add_types(&resource, &domain.name, &mut journal)?;
         Site::read(package, service)?.add_methods(&resource, &mut journal)?;
         site.add_test(&mut resource, &binding.table, &mut journal)?;
         resources.push(resource);
     }
     recogniser.finish()?;
-    if !resources.is_empty() {
-        add_dependencies(&resources, domain.new_code(), &mut journal)?;
-        add_dependencies_of_handlers(&resources, &mut journal)?;
-        remember(given, &mut journal)?;
-        let extended =
-            Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
-                failure.help("no file was changed; remove the cause, then try again")
-            })?;
-        // All new methods have the same access.
-        let is_new = |new: &&Method| service.methods.iter().all(|old| old.name != new.name);
-        match extended.iter().flat_map(|declared| &declared.model.methods).find(is_new) {
-            Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}
-            Some(new) if !new.security.is_empty() && !new.anonymous => output::note(ANY_LOGIN),
-            _ => output::note(UNPROTECTED),
-        }
-        if declared.proto.is_some() {
-            output::note("run `doudou generate` to add the methods to the .proto file");
-        }
-        journal.commit();
+    if resources.is_empty() {
+        return Ok(Outcome::Done);
     }
+
+    add_dependencies(&resources, domain.new_code(), &mut journal)?;
+    add_dependencies_of_handlers(&resources, &mut journal)?;
+    remember(given, &mut journal)?;
+    let extended = Declared::read(package.folder(), Some(&service.name))
+        .map_err(|failure| failure.help("no file was changed; remove the cause, then try again"))?;
+    note_access(service, &extended);
+    if declared.proto.is_some() {
+        output::note("run `doudou generate` to add the methods to the .proto file");
+    }
+    journal.commit();
     Ok(Outcome::Done)
+}
+
+/// Says who can call the methods that `extended` adds to the `original` service, unless
+/// `#[callers]` or `#[roles]` restricts them.
+fn note_access(original: &Service, extended: &[Declared]) {
+    // All new methods have the same access, so the first one stands for all.
+    let is_new = |method: &&Method| original.methods.iter().all(|old| old.name != method.name);
+    match extended.iter().flat_map(|declared| &declared.model.methods).find(is_new) {
+        Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}
+        Some(new) if !new.security.is_empty() && !new.anonymous => output::note(ANY_LOGIN),
+        _ => output::note(UNPROTECTED),
+    }
 }
 
 /// Adds the options to those that the manifest has, for the next run.
 fn remember(given: &Conventions, journal: &mut Journal<'_>) -> Result<()> {
-    const TABLE: &str = "package.metadata.doudou";
     let package = journal.package.declarations();
     let mut given = given.clone();
-    // This was meant for the named tables. It would make the deletes of later ones permanent.
+    // A `none` without a table was meant for the tables of this run. If it were remembered, it
+    // would make the deletes of later tables permanent.
     given.deleted.retain(|choice| !choice.is_none() || choice.table.is_some());
     let changed: Vec<_> = given.settings().into_iter().map(|(key, _)| key).collect();
     let all = given.with_remembered(package.folder())?.settings();
     for (key, value) in all.iter().filter(|(key, _)| changed.contains(key)) {
-        let edited = journal.edit(&package.manifest_path, |file| {
-            let document = file.parse_toml()?;
-            let old = TABLE.split('.').chain([*key]).try_fold(document.as_item(), Item::get);
-            let Some(old) = old.and_then(Item::span) else {
-                return manifest::add_lines(file, TABLE, &format!("{key} = {value}"));
-            };
-            file.replace(old, value);
-            Ok(())
-        });
+        let edited = journal.edit(&package.manifest_path, |file| set_option(file, key, value));
         if edited.is_err() {
             output::warning(format!(
-                "for the next run, add `{key} = {value}` to `{TABLE}` in Cargo.toml"
+                "for the next run, add `{key} = {value}` to `{OPTIONS_TABLE}` in Cargo.toml"
             ));
         }
     }
+    Ok(())
+}
+
+/// Adds a key to [`OPTIONS_TABLE`] in a manifest, or replaces its value.
+fn set_option(file: &mut TextFile, key: &str, value: &str) -> Result<()> {
+    let document = file.parse_toml()?;
+    let old = OPTIONS_TABLE.split('.').chain([key]).try_fold(document.as_item(), Item::get);
+    let Some(old) = old.and_then(Item::span) else {
+        return manifest::add_lines(file, OPTIONS_TABLE, &format!("{key} = {value}"));
+    };
+    file.replace(old, value);
     Ok(())
 }
 
@@ -132,10 +148,14 @@ fn add_dependencies(
         journal
             .edit(&package.manifest_path, |file| manifest::require(file, package, name, &entry))?;
     }
+
     for script in package.targets_of("custom-build") {
         let text = TextFile::read(&script.src_path)?.text;
-        let ends = text.match_indices("configure()").map(|(at, call)| at + call.len());
-        let calls = ends.map(|at| (at, code::externs(resources, &text))).collect();
+        let externs = code::externs(resources, &text);
+        let mut calls = Vec::new();
+        for (start, call) in text.match_indices("configure()") {
+            calls.push((start + call.len(), externs.clone()));
+        }
         journal.insert(vec![(script.src_path.clone(), calls)])?;
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! Finds or generates the structs of the tables, and prepares them for an API.
 
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use doudou_build::syntax::segments_of;
 use doudou_connect::settings::TIME_ZONE;
@@ -12,12 +13,12 @@ use doudou_ddl::parse::{database, declare, has_wide_columns};
 use doudou_link::tooling::attributes::{arguments, ends_with, find, string};
 use doudou_link::tooling::paths;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Column, Described, Type};
+use doudou_schema::declared::{Column, Described, Table, Type};
 use doudou_text::dotenv::{Files, process};
 use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::visit::Visit;
-use syn::{Item, ItemImpl};
+use syn::{Item, ItemImpl, ItemStruct};
 
 use crate::arguments::crud::Conventions;
 use crate::generate::tree::{Crates, Definition, Scope};
@@ -63,7 +64,8 @@ impl Domain {
             added: Vec::new(),
             code: String::new(),
         };
-        domain.parse().map(|()| domain)
+        domain.parse()?;
+        Ok(domain)
     }
 
     fn prefix(&self) -> String {
@@ -77,9 +79,9 @@ impl Domain {
         }
         let prefix = self.prefix();
         self.tables = parsed.tables;
-        self.tables
-            .iter_mut()
-            .for_each(|binding| binding.table.name = binding.table.name.replace(PREFIX, &prefix));
+        for binding in &mut self.tables {
+            binding.table.name = binding.table.name.replace(PREFIX, &prefix);
+        }
         Ok(())
     }
 
@@ -132,14 +134,8 @@ impl Domain {
         let (mut names, missing): (Vec<_>, Vec<_>) =
             tables.iter().cloned().partition(|name| self.find(name).is_some());
         let Some(first) = missing.first() else {
-            // Only the rows show the form of a time in a number or a text.
-            let is_unclear = |column: &Column| {
-                is_timestamp(column) && matches!(column.ty, Type::Int { .. } | Type::Text)
-            };
-            let needs_rows = names.iter().filter_map(|name| self.find(name)).any(|binding| {
-                binding.table.columns.iter().any(is_unclear)
-                    || !has_soft_delete(binding) && options.concern(&binding.table)
-            });
+            let mut bindings = names.iter().filter_map(|name| self.find(name));
+            let needs_rows = bindings.any(|binding| needs_sample(binding, options));
             let source = if needs_rows { self.connect(journal.package).ok() } else { None };
             return Ok((names, source));
         };
@@ -148,25 +144,37 @@ impl Domain {
             ..failure
         };
         let mut source = self.connect(journal.package).map_err(no_struct)?;
+        names.extend(self.generate_structs(&missing, options, &mut source, journal)?);
+        self.parse()?;
+        Ok((names, Some(source)))
+    }
+
+    /// Generates structs for the `missing` tables, and for the tables that these refer to. Returns
+    /// the names of the missing tables as the database spells them.
+    fn generate_structs(
+        &mut self,
+        missing: &[String],
+        options: &Conventions,
+        source: &mut ReadOnlyConnection,
+        journal: &mut Journal<'_>,
+    ) -> Result<Vec<String>> {
         let prefix = self.prefix();
         let mapping = if has_wide_columns(&self.path) { Mapping::Wide } else { Mapping::Narrow };
         let Described { mut tables, omitted, approximate } = source.describe(&prefix, mapping)?;
-        if let Some(kept) = omitted.iter().find(|kept| missing.contains(&kept.table)) {
-            return Err(failure!("can't serve `{}`: {}", kept.table, kept.reason));
+        if let Some(refused) = omitted.iter().find(|omitted| missing.contains(&omitted.table)) {
+            return Err(failure!("can't serve `{}`: {}", refused.table, refused.reason));
         }
-        let all: Vec<_> = tables.iter().map(name).collect();
-        let known: Vec<_> = all.iter().collect();
-        // The existing structs show the prefix that the project omits.
-        let used = self.tables.iter().filter_map(|binding| {
-            binding.table.name.strip_prefix(&prefix)?.strip_suffix(&binding.module)
-        });
-        let given = options.prefix.as_deref().or(used.max());
-        let omitted = omitted_prefix(given.map(str::to_owned), &tables);
-        let wanted =
-            missing.iter().map(|name| find_table(&known, name, &format!("{prefix}{omitted}")));
-        let wanted = wanted.collect::<Result<Vec<_>>>()?;
+
+        let all_names: Vec<_> = tables.iter().map(name).collect();
+        let known: Vec<_> = all_names.iter().collect();
+        let given = options.prefix.as_deref().or(self.prefix_omitted_by_structs(&prefix));
+        let omitted_prefix = omitted_prefix(given.map(str::to_owned), &tables);
+        let mut wanted = Vec::new();
+        for name in missing {
+            wanted.push(find_table(&known, name, &format!("{prefix}{omitted_prefix}"))?);
+        }
         keep_with_references(&mut tables, &wanted);
-        tables.retain(|table| self.tables.iter().all(|own| name(&own.table) != name(table)));
+        tables.retain(|table| self.tables.iter().all(|bound| name(&bound.table) != name(table)));
         for table in tables.iter().filter(|table| approximate.contains(&table.name)) {
             output::warning(format!(
                 "another tool made `{}`, and its struct only approximates it: set DB_SYNC=off, and \
@@ -174,20 +182,13 @@ impl Domain {
                 table.name
             ));
         }
+
         let optional = source.fit(&mut tables, &prefix)?;
         let parsed =
             declare(&self.path, &prefix, database(&self.path)).context("can't read the structs")?;
         let edits =
-            update_for_rows(&self.path, &prefix, &parsed, &tables, None, optional, &omitted);
-        if let Some(edit) = list_as_external(&self.path, &prefix, &tables) {
-            if edit.before.as_ref() == Some(&edit.after) {
-                edit.changes
-                    .iter()
-                    .for_each(|change| output::warning(change.trim_start_matches("! ")));
-            } else {
-                journal.write(&edit.path, &edit.after)?;
-            }
-        }
+            update_for_rows(&self.path, &prefix, &parsed, &tables, None, optional, &omitted_prefix);
+        self.add_external_tables(&prefix, &tables, journal)?;
         for edit in edits.context("can't generate the structs")? {
             if edit.before.as_ref() != Some(&edit.after) {
                 journal.write(&edit.path, &edit.after)?;
@@ -195,8 +196,33 @@ impl Domain {
             }
         }
         self.added = tables.iter().map(name).collect();
-        names.extend(wanted);
-        self.parse().map(|()| (names, Some(source)))
+        Ok(wanted)
+    }
+
+    /// Returns the table prefix that the existing structs omit in addition to `DB_PREFIX`.
+    fn prefix_omitted_by_structs(&self, db_prefix: &str) -> Option<&str> {
+        let prefixes = self.tables.iter().filter_map(|binding| {
+            binding.table.name.strip_prefix(db_prefix)?.strip_suffix(&binding.module)
+        });
+        prefixes.max()
+    }
+
+    /// Adds the tables to `external-tables` in the manifest, if it has that list.
+    fn add_external_tables(
+        &self,
+        prefix: &str,
+        tables: &[Table],
+        journal: &mut Journal<'_>,
+    ) -> Result<()> {
+        let Some(edit) = list_as_external(&self.path, prefix, tables) else { return Ok(()) };
+        if edit.before.as_ref() != Some(&edit.after) {
+            return journal.write(&edit.path, &edit.after);
+        }
+        // The edit only has notes on changes that must be made by hand.
+        for change in &edit.changes {
+            output::warning(change.trim_start_matches("! "));
+        }
+        Ok(())
     }
 
     /// Adds the attributes of soft deletes to the generated structs, and to those among `wanted`
@@ -212,7 +238,7 @@ impl Domain {
             let is_wanted = wanted
                 .iter()
                 .filter_map(|name| self.find(name))
-                .any(|found| found.module == binding.module);
+                .any(|other| other.module == binding.module);
             let is_asked = is_wanted && !has_soft_delete(binding) && given.concern(table);
             if !is_asked && !self.added.contains(&name(table)) {
                 continue;
@@ -233,10 +259,10 @@ impl Domain {
             let mut insertions = Vec::new();
             for marker in markers {
                 // An embedded struct may belong to other tables too, so it stays as it is.
-                let access = &binding.fields[marker.at].access;
-                let is_own =
-                    |field: &&syn::Field| field.ident.as_ref().is_some_and(|own| own == access);
-                let Some(field) = item.fields.iter().find(is_own) else { break };
+                let access = &binding.fields[marker.position].access;
+                let is_marked =
+                    |field: &&syn::Field| field.ident.as_ref().is_some_and(|ident| ident == access);
+                let Some(field) = item.fields.iter().find(is_marked) else { break };
                 insertions.push(attributes::above(&field.vis, &marker.attribute()));
                 marker.report(table);
                 self.code += &marker.attribute();
@@ -251,37 +277,49 @@ fn has_soft_delete(binding: &TableBinding) -> bool {
     binding.fields.iter().any(|field| field.deleted)
 }
 
+/// Whether the conventions of a table can only be recognised from its rows.
+fn needs_sample(binding: &TableBinding, options: &Conventions) -> bool {
+    // Only the rows show the form of a time in a number or a text.
+    let has_unknown_form = |column: &Column| {
+        is_timestamp(column) && matches!(column.ty, Type::Int { .. } | Type::Text)
+    };
+    let may_get_soft_delete = !has_soft_delete(binding) && options.concern(&binding.table);
+    may_get_soft_delete || binding.table.columns.iter().any(has_unknown_form)
+}
+
 /// Fails if a struct ignores its table's soft delete. Adding the attribute unasked would change the
 /// results of handwritten queries.
 pub(super) fn check_soft_delete(binding: &TableBinding, recogniser: &mut Recogniser) -> Result<()> {
     let TableBinding { table, fields, .. } = binding;
     if has_soft_delete(binding) {
-        let mut written = (0..fields.len()).filter(|at| fields[*at].is_set_on_delete());
-        if fields.iter().all(|field| !field.local_time)
-            && written.any(|at| deletes_without_zone(table, at))
-            && recogniser.is_local()
-        {
+        let has_local_time = fields.iter().any(|field| field.local_time);
+        let lacks_zone = fields.iter().enumerate().any(|(position, field)| {
+            field.is_set_on_delete() && deletes_without_zone(table, position)
+        });
+        if !has_local_time && lacks_zone && recogniser.is_local() {
             return Err(failure!("its soft delete writes UTC; put `local_time` beside `deleted`"));
         }
-    } else if let Some(at) = recogniser.candidates(table).concat().first() {
-        let column = &table.columns[*at].name;
+    } else if let Some(&position) = recogniser.candidates(table).preferred().first() {
+        let column = &table.columns[position].name;
         let table = name(table);
         return Err(failure!(
             "`{}` seems to mark soft-deleted rows; put `#[dd(deleted)]` on that field, or pass \
              `--deleted {table}.{column}` to have it added, or else `--deleted {table}.none`",
-            fields[*at].ident
+            fields[position].ident
         ));
     }
     Ok(())
 }
 
+/// Returns the module of the item at `path`, and its index there.
 fn locate(crates: &mut Crates, path: &str) -> Result<(Scope, usize)> {
-    let mut found =
-        crates.items().into_iter().map(|(scope, _)| crates.resolve(scope, &paths::split(path)));
-    match found.find(|definition| matches!(definition, Definition::Item(..))) {
-        Some(Definition::Item(scope, index)) => Ok((scope, index)),
-        _ => Err(failure!("`{path}` is not in this package's module tree")),
+    let segments = paths::split(path);
+    for (start, _) in crates.items() {
+        if let Definition::Item(scope, index) = crates.resolve(start, &segments) {
+            return Ok((scope, index));
+        }
     }
+    Err(failure!("`{path}` is not in this package's module tree"))
 }
 
 /// The paths of the types that an item serializes.
@@ -305,65 +343,88 @@ impl Visit<'_> for Used {
 /// attributes that it has. Fails if a response would contain a secret.
 pub(super) fn add_serde(resource: &mut Resource, journal: &mut Journal<'_>) -> Result<()> {
     let mut crates = Crates::read(journal.package)?;
-    let all = crates.items();
-    let mut found = vec![locate(&mut crates, &resource.row)?];
+    let all_items = crates.items();
+    let row = locate(&mut crates, &resource.row)?;
+    // The loop appends the types that each of these uses.
+    let mut types = vec![row];
+    let mut next = 0;
     let mut edits = Vec::new();
-    while let Some(&(scope, index)) = found.get(edits.len()) {
+    while let Some(&(scope, index)) = types.get(next) {
+        next += 1;
         let item = crates.item(scope, index);
-        let ident = super::methods::ident(&item).unwrap_or_default();
+        let type_name = super::methods::ident(&item).unwrap_or_default();
+        let implements = |trait_name: &str| has_impl(&all_items, trait_name, &type_name);
         let insertions =
-            attributes::serde(&item, &resource.fields, resource.case.as_deref(), |name| {
-                all.iter().any(|(_, other)| match &**other {
-                    Item::Impl(ItemImpl { trait_: Some((path, _)), self_ty, .. }) => {
-                        ends_with(path, &[name]) && mentions(self_ty.to_token_stream(), &ident)
-                    }
-                    _ => false,
-                })
-            });
+            attributes::serde(&item, &resource.fields, resource.case.as_deref(), implements);
         if let Item::Struct(item) = &*item {
-            if edits.is_empty()
+            if (scope, index) == row
                 && let Some(case) = find(&arguments(&item.attrs, "serde"), &["rename_all"])
             {
                 resource.case = string(case);
             }
-            let mut previous_end = item.ident.span().byte_range().end;
-            for written in &item.fields {
-                let lines = previous_end..written.span().byte_range().end;
-                previous_end = lines.end;
-                let name = written.ident.to_token_stream().to_string();
-                let Some(field) = resource.fields.iter_mut().find(|field| field.ident == name)
-                else {
-                    continue;
-                };
-                if attributes::is_skipped(&written.attrs) {
-                    field.hide();
-                    if field.role == Role::Ordinary {
-                        output::warning(format!(
-                            "responses omit `{name}`, but callers can set it; if they must not, \
-                             remove it from the new request structs"
-                        ));
-                    }
-                } else if field.is_secret && !insertions.iter().any(|(at, _)| lines.contains(at)) {
-                    if !crates.text(scope)[lines].contains("// doudou: keep") {
-                        return Err(failure!(
-                            "responses would contain `{name}`; put `#[serde(skip)]` on that field, or \
-                             `// doudou: keep all` if it is no secret"
-                        ));
-                    }
-                    field.is_secret = false;
-                }
-            }
+            check_secrets(resource, item, crates.text(scope), &insertions)?;
         }
         edits.push((crates.file(scope), insertions));
+
         let mut used = Used::default();
         used.visit_item(&item);
         for path in used.0 {
             if let Definition::Item(scope, index) = crates.resolve(scope, &path)
-                && !found.contains(&(scope, index))
+                && !types.contains(&(scope, index))
             {
-                found.push((scope, index));
+                types.push((scope, index));
             }
         }
     }
     journal.insert(edits)
+}
+
+/// Whether one of the items implements a trait for a type.
+fn has_impl(items: &[(Scope, Rc<Item>)], trait_name: &str, type_name: &str) -> bool {
+    items.iter().any(|(_, item)| match &**item {
+        Item::Impl(ItemImpl { trait_: Some((path, _)), self_ty, .. }) => {
+            ends_with(path, &[trait_name]) && mentions(self_ty.to_token_stream(), type_name)
+        }
+        _ => false,
+    })
+}
+
+/// Hides the fields of `resource` that a struct skips. Fails if the struct would send a secret
+/// without `// doudou: keep`. `source` is the text of its file, and `insertions` are pending there.
+fn check_secrets(
+    resource: &mut Resource,
+    item: &ItemStruct,
+    source: &str,
+    insertions: &[(usize, String)],
+) -> Result<()> {
+    let mut previous_end = item.ident.span().byte_range().end;
+    for written in &item.fields {
+        // This range includes the comments above the field.
+        let range = previous_end..written.span().byte_range().end;
+        previous_end = range.end;
+        let name = written.ident.to_token_stream().to_string();
+        let Some(field) = resource.fields.iter_mut().find(|field| field.ident == name) else {
+            continue;
+        };
+
+        let gets_attribute = insertions.iter().any(|(offset, _)| range.contains(offset));
+        if attributes::is_skipped(&written.attrs) {
+            field.hide();
+            if field.role == Role::Ordinary {
+                output::warning(format!(
+                    "responses omit `{name}`, but callers can set it; if they must not, \
+                     remove it from the new request structs"
+                ));
+            }
+        } else if field.is_secret && !gets_attribute {
+            if !source[range].contains("// doudou: keep") {
+                return Err(failure!(
+                    "responses would contain `{name}`; put `#[serde(skip)]` on that field, or \
+                     `// doudou: keep all` if it is no secret"
+                ));
+            }
+            field.is_secret = false;
+        }
+    }
+    Ok(())
 }

@@ -150,8 +150,11 @@ impl Connection {
 
     /// Returns the physical connection, or [`Error::Aborted`] if it can't take a statement now.
     pub(crate) fn physical(&mut self) -> Result<&mut dyn PhysicalConnection> {
-        let held = self.held.as_mut().filter(|_| self.state == State::Ready);
-        Ok(&mut *held.ok_or(Error::Aborted)?.physical)
+        if self.state != State::Ready {
+            return Err(Error::Aborted);
+        }
+        let held = self.held.as_mut().ok_or(Error::Aborted)?;
+        Ok(&mut *held.physical)
     }
 
     pub(crate) fn is_deadlocked(&self) -> bool {
@@ -172,8 +175,10 @@ impl Connection {
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T>,
     ) -> Result<T> {
         let autocommits = self.autocommits(kind);
-        let held = self.held.as_mut().filter(|_| self.state == State::Ready);
-        let Held { physical, place } = held.ok_or(Error::Aborted)?;
+        if self.state != State::Ready {
+            return Err(Error::Aborted);
+        }
+        let Held { physical, place } = self.held.as_mut().ok_or(Error::Aborted)?;
         // The state stays so if this future is dropped.
         self.state = State::Unknown;
 
@@ -226,7 +231,10 @@ impl Connection {
         kind: WorkKind,
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Result<T> {
-        let held = self.held.take_if(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
+        if self.state != State::Ready {
+            return Err(Error::Aborted);
+        }
+        let held = self.held.take().ok_or(Error::Aborted)?;
         self.state = State::Unknown;
         let limit = held.place.pool.timeout;
         let may_cancel = kind != WorkKind::EndOfTransaction;

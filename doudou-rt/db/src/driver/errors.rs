@@ -35,7 +35,8 @@ pub(crate) fn lost(cause: impl std::fmt::Display) -> Error {
     Error::Connection(format!("the database connection was lost: {cause}"))
 }
 
-/// A plan would leave out the tables that another program owns.
+/// The advice for a schema error. It doesn't suggest a plan, which would leave out the tables that
+/// another program owns.
 pub(crate) const SEE_DRIFT: &str =
     "`doudou ddl check` shows how the tables differ from the structs";
 
@@ -64,19 +65,25 @@ pub(crate) fn missing_column(message: &str, shape: Option<&Shape>) -> Error {
 
 /// Returns the error for the index `name`. `table` is used only if the shape is unknown.
 pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) -> Error {
-    let declared = shape.and_then(|shape| {
-        // While a column has two names, the index on the old one may fire.
-        let was_named = |index: &&declared::Index| {
-            let former = || shape.former_columns(index);
-            index.kind == IndexKind::Unique
-                && (index_name(former()) == name || former().eq(name.split(',')))
-        };
-        shape.index(name).or_else(|| shape.indexes().find(was_named))
-    });
-    Error::Duplicate(Index {
-        table: shape.map_or_else(|| intern(table), Shape::name),
-        name: declared.map_or_else(|| intern(name), |index| &index.name),
-    })
+    let Some(shape) = shape else {
+        return Error::Duplicate(Index { table: intern(table), name: intern(name) });
+    };
+    // While a column has two names, the index on the old one may fire.
+    let declared =
+        shape.index(name).or_else(|| shape.indexes().find(|index| was_named(shape, index, name)));
+    let name = match declared {
+        Some(index) => index.name.as_str(),
+        None => intern(name),
+    };
+    Error::Duplicate(Index { table: shape.name(), name })
+}
+
+/// Whether `index` is unique, and `name` is its generated name or its list of columns from before
+/// their renames.
+fn was_named(shape: &Shape, index: &declared::Index, name: &str) -> bool {
+    let former_columns = || shape.former_columns(index);
+    index.kind == IndexKind::Unique
+        && (index_name(former_columns()) == name || former_columns().eq(name.split(',')))
 }
 
 /// Logs a warning about the calling code, once for each of the first 1,000 texts.

@@ -31,26 +31,34 @@ impl Hints {
             commits: begins("CALL COMMIT"),
             has_state: !is_plain,
         };
-        // A function or another statement may run a string. Its words then count, which only makes a
-        // connection more careful.
-        let skips_text = is_plain
-            && (!sql.contains('\'') && has_plain_strings(sql) || calls_nothing(sql, syntax));
-        let is_text =
-            |token: &Token<'_>| token.kind == Kind::Comment || token.text.starts_with('\'');
-        for token in tokens.filter(|token| !(skips_text && is_text(token))) {
+
+        // Strings and comments are skipped only if none of them can run. A function or another
+        // statement may run a string. Its words then count, which only makes a connection more
+        // careful.
+        let has_no_strings = || !sql.contains('\'') && has_plain_strings(sql);
+        let skips_text = is_plain && (has_no_strings() || calls_nothing(sql, syntax));
+        for token in tokens {
+            if skips_text && (token.kind == Kind::Comment || token.text.starts_with('\'')) {
+                continue;
+            }
             hints.is_pure &= !token.text.contains(['(', ';']);
             hints.has_state |= token.text.contains(":=") || sql[token.start..].starts_with(":=");
-            for text in token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
-            {
-                let word = Token { text, ..token };
-                hints.is_query &= !word.is("INTO UPDATE DELETE NEXT");
-                hints.commits |= word.is("CALL COMMIT CONCURRENTLY");
-                // These are parts of functions such as `get_lock` and `set_config`.
-                let is_stateful = |text| Token { text, ..token }.is("LOCK UNLOCK CONFIG");
-                hints.has_state |= text.contains('_') && text.split('_').any(is_stateful);
+            let words = token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            for text in words {
+                hints.note_word(Token { text, ..token });
             }
         }
-        Self { is_pure: hints.is_query && hints.is_pure, ..hints }
+        hints.is_pure &= hints.is_query;
+        hints
+    }
+
+    /// Notes one word of a token. A string, a comment or a quoted name may have several.
+    fn note_word(&mut self, word: Token<'_>) {
+        self.is_query &= !word.is("INTO UPDATE DELETE NEXT");
+        self.commits |= word.is("CALL COMMIT CONCURRENTLY");
+        // These are parts of functions such as `get_lock` and `set_config`.
+        let is_stateful = |text| Token { text, ..word }.is("LOCK UNLOCK CONFIG");
+        self.has_state |= word.text.contains('_') && word.text.split('_').any(is_stateful);
     }
 }
 
@@ -62,6 +70,7 @@ pub(super) fn calls_nothing(sql: &str, syntax: Syntax) -> bool {
     let tokens: Vec<_> =
         with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment).collect();
     let is_harmless = |at: usize| match &tokens[..at] {
+        // A qualified name such as `s.count` is not the standard function.
         [.., dot, _] if dot.is(".") => false,
         [.., before] => before.kind == Kind::Symbol || before.is(HARMLESS),
         [] => true,

@@ -18,9 +18,11 @@ use super::errors::closed;
 use super::physical::{ConnectionSource, PhysicalConnection};
 use crate::error::{Error, Result};
 
+/// An unused connection.
 pub(super) struct Idle {
     pub(super) physical: Box<dyn PhysicalConnection>,
     pub(super) since: Instant,
+    /// The runtime that closes it, if it is discarded outside of any.
     runtime: Handle,
 }
 
@@ -40,7 +42,7 @@ impl Idle {
             Some(test) => test.await,
             None => true,
         };
-        works.then_some(physical)
+        if works { Some(physical) } else { None }
     }
 
     /// Closes the connection in the background.
@@ -51,8 +53,14 @@ impl Idle {
     }
 }
 
-/// A connection, or the error of a login with the time at which that began.
-type Delivery = Result<Idle, (Error, Instant)>;
+/// The message that a waiting caller receives.
+type Delivery = Result<Idle, FailedLogin>;
+
+struct FailedLogin {
+    error: Error,
+    /// The time at which the login began.
+    began: Instant,
+}
 
 pub(super) struct IdleConnections {
     source: Arc<dyn ConnectionSource>,
@@ -65,41 +73,54 @@ pub(super) struct IdleConnections {
 struct State {
     /// The most recently used connection is the last.
     idle: Vec<Idle>,
-    /// The oldest is the first. One whose sender is dropped tries again.
+    /// The waiting callers, the oldest first. A caller whose sender is dropped tries again.
     waiters: VecDeque<oneshot::Sender<Delivery>>,
     /// The number of running logins and tests.
-    coming: usize,
+    pending: usize,
+    /// The time at which a working connection last became free.
     last_offer: Option<Instant>,
 }
 
 impl State {
+    /// Gives a connection to the oldest caller that still waits, or else keeps it as idle.
     fn offer(&mut self, mut free: Idle) {
         self.last_offer = Some(free.since);
         while let Some(waiter) = self.waiters.pop_front() {
+            // A send to a caller that has given up fails, and returns the connection.
             let Err(Ok(declined)) = waiter.send(Ok(free)) else { return };
             free = declined;
         }
         self.idle.push(free);
     }
 
-    fn is_short(&mut self) -> bool {
+    /// Returns whether more callers wait than connections are on their way. It first removes the
+    /// callers that have given up.
+    fn needs_login(&mut self) -> bool {
         self.waiters.retain(|waiter| !waiter.is_closed());
-        self.coming < self.waiters.len()
+        self.pending < self.waiters.len()
     }
 }
 
 /// A connection on its way. It delivers its result on drop, and so also if its runtime ends.
-struct Coming(Arc<IdleConnections>, Option<Delivery>);
+struct PendingConnection {
+    connections: Arc<IdleConnections>,
+    /// `None` if the test has failed, or the work was interrupted.
+    delivery: Option<Delivery>,
+}
 
-impl Drop for Coming {
+impl Drop for PendingConnection {
     fn drop(&mut self) {
-        let mut state = self.0.state();
-        state.coming -= 1;
-        match self.1.take() {
-            Some(Ok(_)) if *self.0.closing.borrow() => {}
+        let mut state = self.connections.state();
+        state.pending -= 1;
+        match self.delivery.take() {
+            Some(Ok(_)) if *self.connections.closing.borrow() => {}
             Some(Ok(idle)) => state.offer(idle),
-            failure if state.is_short() => {
-                if let Some((waiter, failure)) = state.waiters.pop_front().zip(failure) {
+            failure if state.needs_login() => {
+                // One caller is left without a connection. The oldest gets the error. If there is
+                // none, its sender is dropped, so that it tries again.
+                if let Some(waiter) = state.waiters.pop_front()
+                    && let Some(failure) = failure
+                {
                     let _ = waiter.send(failure);
                 }
             }
@@ -108,14 +129,17 @@ impl Drop for Coming {
     }
 }
 
-/// Returns the connection of a caller that is dropped just after its delivery.
-struct Waiter<'a>(&'a IdleConnections, oneshot::Receiver<Delivery>);
+/// A waiting caller. If it is dropped just after a delivery, it passes the connection on.
+struct Waiter<'a> {
+    connections: &'a IdleConnections,
+    receiver: oneshot::Receiver<Delivery>,
+}
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        self.1.close();
-        if let Ok(Ok(idle)) = self.1.try_recv() {
-            self.0.offer(idle);
+        self.receiver.close();
+        if let Ok(Ok(idle)) = self.receiver.try_recv() {
+            self.connections.offer(idle);
         }
     }
 }
@@ -159,21 +183,23 @@ impl IdleConnections {
         let start = Instant::now();
         while !*self.closing.borrow() {
             let (sender, receiver) = oneshot::channel();
-            let mut waiter = Waiter(self, receiver);
+            let mut waiter = Waiter { connections: self, receiver };
             {
                 let mut state = self.state();
                 state.waiters.push_back(sender);
                 if let Some(idle) = state.idle.pop() {
                     self.supply(state, async { idle.revive().await.map(Ok) });
-                } else if state.is_short() {
+                } else if state.needs_login() {
                     let left = limit.saturating_sub(start.elapsed()).max(limit / 4);
                     self.log_in(state, left, Arc::default());
                 }
             }
-            match (&mut waiter.1).await {
+
+            match (&mut waiter.receiver).await {
                 Ok(Ok(idle)) => return Ok(idle.physical),
-                // The login of an earlier caller had less time left.
-                Ok(Err((error, began))) if began >= start => return Err(error),
+                Ok(Err(FailedLogin { error, began })) if began >= start => return Err(error),
+                // Try again after a dropped sender, and after the failed login of an earlier
+                // caller, which had less time left.
                 _ => {}
             }
         }
@@ -188,8 +214,11 @@ impl IdleConnections {
         stalled: Arc<Notify>,
     ) -> Option<JoinHandle<()>> {
         let state = self.state();
-        let unclaimed = state.idle.len() + state.coming.saturating_sub(state.waiters.len());
-        (unclaimed < missing()).then(|| self.log_in(state, limit, stalled))
+        let unclaimed = state.idle.len() + state.pending.saturating_sub(state.waiters.len());
+        if unclaimed >= missing() {
+            return None;
+        }
+        Some(self.log_in(state, limit, stalled))
     }
 
     fn log_in(
@@ -202,14 +231,17 @@ impl IdleConnections {
         self.supply(state, async move { Some(source.connect(limit, &stalled).await) })
     }
 
+    /// Runs a login or a test in a task, and delivers its result. `work` yields `None` for a failed
+    /// test. It counts as pending before `state` is unlocked.
     fn supply(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, State>,
         work: impl Future<Output = Option<Result<Box<dyn PhysicalConnection>>>> + Send + 'static,
     ) -> JoinHandle<()> {
-        state.coming += 1;
+        state.pending += 1;
         drop(state);
-        let mut coming = Coming(Arc::clone(self), None);
+
+        let mut pending = PendingConnection { connections: Arc::clone(self), delivery: None };
         let mut closing = self.closing.subscribe();
         let began = Instant::now();
         tokio::spawn(boxed(async move {
@@ -217,11 +249,11 @@ impl IdleConnections {
                 result = work => result,
                 _ = closing.wait_for(|is_closed| *is_closed) => None,
             };
-            coming.1 = result.map(|result| match result {
+            pending.delivery = result.map(|result| match result {
                 Ok(physical) => Ok(Idle::new(physical, Handle::current())),
-                Err(error) => Err((error, began)),
+                Err(error) => Err(FailedLogin { error, began }),
             });
-            drop(coming);
+            drop(pending);
         }))
     }
 

@@ -317,13 +317,15 @@ pub(crate) enum Step {
 impl Step {
     /// Returns the standard statements of a step that concerns a savepoint, or else none.
     pub(crate) fn savepoint_sql(self) -> Vec<String> {
-        let (verbs, number): (&[_], _) = match self {
-            Self::Savepoint(number) => (&[""], number),
-            Self::Release(number) => (&["RELEASE "], number),
-            Self::RollbackTo(number) => (&["ROLLBACK TO ", "RELEASE "], number),
-            _ => return Vec::new(),
-        };
-        verbs.iter().map(|verb| format!("{verb}SAVEPOINT doudou_{number}")).collect()
+        match self {
+            Self::Savepoint(number) => vec![format!("SAVEPOINT doudou_{number}")],
+            Self::Release(number) => vec![format!("RELEASE SAVEPOINT doudou_{number}")],
+            Self::RollbackTo(number) => vec![
+                format!("ROLLBACK TO SAVEPOINT doudou_{number}"),
+                format!("RELEASE SAVEPOINT doudou_{number}"),
+            ],
+            _ => Vec::new(),
+        }
     }
 }
 
@@ -362,11 +364,15 @@ impl Outcome {
     /// Adds the facts about raw SQL.
     pub(crate) fn of_script(self, tokens: &[Token<'_>]) -> Self {
         let has = |words| tokens.iter().any(|token| token.is(words));
+        // With `ANALYZE`, the statement that is explained also runs.
+        let analyzes_write = || {
+            tokens::is_at(tokens, 0, "EXPLAIN ANALYZE")
+                && has("ANALYZE")
+                && has("INSERT SET DELETE")
+        };
         let writes = tokens::writes(tokens)
             || tokens::is_at(tokens, 0, "INSERT REPLACE")
-            || tokens::is_at(tokens, 0, "EXPLAIN ANALYZE")
-                && has("ANALYZE")
-                && has("INSERT SET DELETE");
+            || analyzes_write();
         Self { has_star: tokens::has_star(tokens), writes, ..self }
     }
 }

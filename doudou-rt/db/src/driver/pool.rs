@@ -50,6 +50,7 @@ pub fn in_background<F: Future>(work: F) -> impl Future<Output = F::Output> {
     BACKGROUND.scope((), work)
 }
 
+/// Returns the number of connections that background work may use in a pool of this size.
 fn share_of(size: u32) -> u32 {
     (size / 2).max(1)
 }
@@ -73,7 +74,9 @@ pub(crate) struct Pool {
     idle: Arc<IdleConnections>,
     /// A connection beyond the size, for cancellations and for the readiness of a full pool.
     spare: Mutex<Option<Idle>>,
+    /// Set when [`Self::warm`] has finished.
     warmed: OnceCell<()>,
+    /// Whether the task that runs [`sweep_regularly`] was started.
     is_swept: AtomicBool,
     is_closed: AtomicBool,
 }
@@ -197,20 +200,24 @@ impl Pool {
         writes: bool,
         tenant: Option<&str>,
     ) -> Result<Connection> {
-        let _background = self.admit().await?;
-        let mut flow = if _background.is_some() { Flow::JOBS } else { Flow::current(tenant) };
-        let mut _turn = None;
-        if let Some(turn) = self.turn.as_ref().filter(|_| writes) {
+        let background = self.admit().await?;
+        let mut flow = if background.is_some() { Flow::JOBS } else { Flow::current(tenant) };
+
+        let mut turn = None;
+        if writes && let Some(writers) = &self.turn {
             let left = self.wait.saturating_sub(start.elapsed());
-            _turn = Some(Arc::new(turn.acquire(flow, left).await.ok_or(Error::LockTimeout)?));
-            // All writers wait for this one.
+            turn = Some(Arc::new(writers.acquire(flow, left).await.ok_or(Error::LockTimeout)?));
+            // All writers wait for this one, so it doesn't queue behind the rest of its own flow.
             flow = Flow::OTHER;
         }
-        let _permit = match self.permits.try_acquire(flow, start) {
+
+        let permit = match self.permits.try_acquire(flow, start) {
             Some(permit) => permit,
             None => self.permits.wait(flow, self.wait).await.ok_or(Error::PoolTimeout)?,
         };
-        self.occupy(Place { pool: Arc::clone(self), _permit, _background, _turn }, start).await
+        let place =
+            Place { pool: Arc::clone(self), _permit: permit, _background: background, _turn: turn };
+        self.occupy(place, start).await
     }
 
     /// Like [`Self::acquire`], for a writer that has the turn.
@@ -260,20 +267,24 @@ impl Pool {
         Ok(Connection::new(physical, place))
     }
 
+    /// Waits for a connection when no idle one can be used at once. A login may take until `limit`.
     async fn open(&self, limit: Duration) -> Result<Box<dyn PhysicalConnection>> {
-        if self.is_remote {
-            let mut taking = std::pin::pin!(self.idle.take(limit));
-            if let Ok(taken) = timeout(SLOW_LOGIN_TIME / 4, &mut taking).await {
-                return taken;
-            }
-            let _blame = self.permits.blame_logins(!self.is_alive());
-            return taking.await;
+        if !self.is_remote {
+            // The source's own pool keeps its connections, and needs the spent ones back.
+            self.idle.sweep();
+            return self.source.connect(limit, &Notify::new()).await;
         }
-        // The source's own pool keeps its connections, and needs the spent ones back.
-        self.idle.sweep();
-        self.source.connect(limit, &Notify::new()).await
+
+        let mut taking = std::pin::pin!(self.idle.take(limit));
+        if let Ok(taken) = timeout(SLOW_LOGIN_TIME / 4, &mut taking).await {
+            return taken;
+        }
+        // For the rest of this wait, overload is attributed to the logins and not to the pool.
+        let _blame = self.permits.blame_logins(!self.is_alive());
+        taking.await
     }
 
+    /// Returns the time that a login may take, for a caller that has waited since `start`.
     fn login_limit(&self, start: Instant) -> Duration {
         let left = self.wait.saturating_sub(start.elapsed());
         self.timeout.map_or(left, |timeout| left.min(timeout)).max(MIN_CONNECT_TIMEOUT)
@@ -289,12 +300,15 @@ impl Pool {
         self.source.connect(MIN_CONNECT_TIMEOUT, &Notify::new()).await.ok()
     }
 
-    /// Cancels a statement. Returns whether the server has confirmed the request, if it was sent.
+    /// Cancels a statement through the spare connection. Returns whether the server has confirmed
+    /// the request, or `None` if that connection can't be opened.
     pub(super) async fn cancel(&self, statement: &dyn Cancel) -> Option<bool> {
         let mut slot = self.spare.lock().await;
         let mut physical = self.take_spare(&mut slot).await?;
         let is_confirmed = statement.cancel(&mut *physical).await;
-        *slot = is_confirmed.then(|| Idle::new(physical, Handle::current()));
+        if is_confirmed {
+            *slot = Some(Idle::new(physical, Handle::current()));
+        }
         Some(is_confirmed)
     }
 
@@ -307,12 +321,15 @@ impl Pool {
         let mut slot = self.spare.lock().await;
         let mut physical = self.take_spare(&mut slot).await?;
         let query = physical.run_script(Script::new(text, arguments, true));
-        let found = timeout(MIN_CONNECT_TIMEOUT, query).await.ok()?.ok()?;
-        *slot = (!self.is_closed()).then(|| Idle::new(physical, Handle::current()));
-        Some(found.rows)
+        let outcome = timeout(MIN_CONNECT_TIMEOUT, query).await.ok()?.ok()?;
+        if !self.is_closed() {
+            *slot = Some(Idle::new(physical, Handle::current()));
+        }
+        Some(outcome.rows)
     }
 
-    /// Checks the database without a place. Returns `None` if that needs a login, which fails.
+    /// Checks the database on the spare connection, which needs no place. Returns `None` if that
+    /// connection can't be opened, or doesn't answer in time.
     pub(crate) async fn check_aside(self: Arc<Self>) -> Option<Result<()>> {
         // A file is open as long as its connections are in use.
         if !self.is_remote {
@@ -322,8 +339,9 @@ impl Pool {
         let mut slot = self.spare.lock().await;
         let mut physical = self.take_spare(&mut slot).await?;
         let result = timeout(MIN_CONNECT_TIMEOUT, physical.check()).await.ok()?;
-        *slot =
-            (result.is_ok() && !self.is_closed()).then(|| Idle::new(physical, Handle::current()));
+        if result.is_ok() && !self.is_closed() {
+            *slot = Some(Idle::new(physical, Handle::current()));
+        }
         Some(result.map_err(|failure| failure.error))
     }
 
@@ -337,16 +355,14 @@ impl Pool {
             result
         };
         // The login's own limit ends first, because its error has the reason.
-        let result = timeout(MIN_CONNECT_TIMEOUT + SLOW_LOGIN_TIME / 4, check).await;
-        match result.unwrap_or_else(|_| Err(Error::Connection("a test query got no answer".into())))
-        {
-            Err(Error::Connection(_))
-                if self.is_alive() && self.idle.last_offer() > Some(start) =>
-            {
-                Ok(())
-            }
-            result => result,
-        }
+        let result = timeout(MIN_CONNECT_TIMEOUT + SLOW_LOGIN_TIME / 4, check)
+            .await
+            .unwrap_or_else(|_| Err(Error::Connection("a test query got no answer".into())));
+
+        let is_only_full = matches!(result, Err(Error::Connection(_)))
+            && self.is_alive()
+            && self.idle.last_offer().is_some_and(|returned| returned > start);
+        if is_only_full { Ok(()) } else { result }
     }
 
     /// Closes the spare connection if it has been unused for `idle`.
@@ -366,6 +382,8 @@ impl Pool {
         }
     }
 
+    /// Implements [`Self::warm`]. It logs in one connection at a time, and stops at the first login
+    /// that is refused or slow.
     async fn fill(&self) {
         let wanted = self.size.min(MAX_WARM) as usize;
         for _ in 0..wanted {
@@ -379,6 +397,8 @@ impl Pool {
                 () = stalled.notified() => {}
                 _ = &mut login => continue,
             }
+
+            // A login that has stalled this early was refused, and not slow.
             if start.elapsed() < SLOW_LOGIN_TIME {
                 // The server may be full, and other processes need their first connection.
                 login.abort();
@@ -417,9 +437,10 @@ impl Pool {
     /// Returns the numbers of open and of idle connections.
     pub(crate) fn size(&self) -> (usize, usize) {
         let idle = self.idle.idle();
-        let own = || (idle + self.permits.held(), 0);
-        let (open, idle_in_source) = self.source.size().unwrap_or_else(own);
-        (open, idle + idle_in_source)
+        match self.source.size() {
+            Some((open, idle_in_source)) => (open, idle + idle_in_source),
+            None => (idle + self.permits.held(), idle),
+        }
     }
 
     /// Closes all connections, after waiting for those that are in use.

@@ -24,42 +24,58 @@ pub(crate) enum Keep {
 pub(crate) struct Prepared {
     kept: Vec<u64>,
     weight: usize,
-    /// The last one that was not kept.
+    /// The last one that [`Self::admit`] has seen and that was not kept already.
     last: u64,
 }
 
-/// Returns the hash and the weight of a statement, unless it is small.
-fn weigh(text: &str, arguments: usize) -> Option<(u64, usize)> {
+/// A statement that counts against the [`BUDGET`].
+#[derive(Clone, Copy)]
+struct LargeStatement {
+    hash: u64,
+    weight: usize,
+}
+
+/// Weighs a statement. Returns `None` if it is small.
+fn weigh(text: &str, arguments: usize) -> Option<LargeStatement> {
     let weight = arguments.max(text.len() / 64);
-    (weight > SMALL).then(|| (BuildHasherDefault::<DefaultHasher>::new().hash_one(text), weight))
+    if weight <= SMALL {
+        return None;
+    }
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(text);
+    Some(LargeStatement { hash, weight })
 }
 
 impl Prepared {
     /// Keeps a large statement only if it comes twice in a row, as the batches of an import do.
     pub(crate) fn admit(&mut self, text: &str, arguments: usize) -> Keep {
-        let Some((hash, weight)) = self.unknown(text, arguments) else { return Keep::Yes };
-        if std::mem::replace(&mut self.last, hash) != hash || weight > BUDGET {
+        let Some(statement) = self.weigh_if_new(text, arguments) else { return Keep::Yes };
+        let is_repeated = self.last == statement.hash;
+        self.last = statement.hash;
+        if !is_repeated || statement.weight > BUDGET {
             return Keep::No;
         }
-        if self.add(hash, weight) { Keep::Alone } else { Keep::Yes }
+        if self.add(statement) { Keep::Alone } else { Keep::Yes }
     }
 
     /// Counts a statement that is kept in any case. Returns whether all others must be closed.
     pub(crate) fn make_room(&mut self, text: &str, arguments: usize) -> bool {
-        self.unknown(text, arguments).is_some_and(|(hash, weight)| self.add(hash, weight))
+        let Some(statement) = self.weigh_if_new(text, arguments) else { return false };
+        self.add(statement)
     }
 
-    fn unknown(&self, text: &str, arguments: usize) -> Option<(u64, usize)> {
-        weigh(text, arguments).filter(|(hash, _)| !self.kept.contains(hash))
+    /// Weighs a statement. Returns `None` if it is small, or kept already.
+    fn weigh_if_new(&self, text: &str, arguments: usize) -> Option<LargeStatement> {
+        weigh(text, arguments).filter(|statement| !self.kept.contains(&statement.hash))
     }
 
-    fn add(&mut self, hash: u64, weight: usize) -> bool {
-        let is_full = self.weight + weight > BUDGET;
+    /// Counts a statement as kept. Returns whether all others must be closed.
+    fn add(&mut self, statement: LargeStatement) -> bool {
+        let is_full = self.weight + statement.weight > BUDGET;
         if is_full {
             *self = Self::default();
         }
-        self.kept.push(hash);
-        self.weight += weight;
+        self.kept.push(statement.hash);
+        self.weight += statement.weight;
         is_full
     }
 }

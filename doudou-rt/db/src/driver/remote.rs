@@ -130,6 +130,15 @@ impl WriterSearch {
     fn is_due(&self) -> bool {
         self.is_wanted && self.last.is_none_or(|last| last.elapsed() >= WRITER_SEARCH_INTERVAL)
     }
+
+    /// Records the start of a search, if one is due. Returns whether the caller is to run it.
+    fn try_begin(&mut self) -> bool {
+        if !self.is_due() {
+            return false;
+        }
+        *self = Self { is_wanted: false, last: Some(Instant::now()) };
+        true
+    }
 }
 
 /// The state of a connection that decides how long the pool keeps it.
@@ -196,7 +205,8 @@ impl Remote {
         }
     }
 
-    /// Logs a refusal now and then, because its callers may be shed before they see it.
+    /// Notes whether a login shows that the server is down. It also logs a refusal now and then,
+    /// because the waiting callers may be shed before they see it.
     fn note_login(&self, refusal: Option<&Refusal>) {
         self.is_down.store(refusal.is_some_and(|refusal| !refusal.is_full), Ordering::Relaxed);
         let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
@@ -254,7 +264,8 @@ impl Remote {
         is_read_only: bool,
         tenure: &mut Tenure,
     ) -> Result<(), Failure> {
-        if self.note_role(is_read_only) && is_read_only {
+        let was_writable = self.note_role(is_read_only);
+        if was_writable && is_read_only {
             self.note(&Error::ReadOnly, tenure);
             // The readiness check asks again at once, and must then find a new primary.
             self.writer_search().last = None;
@@ -309,11 +320,16 @@ impl<S: Server> ConnectionSource for Arc<S> {
                 let mut pause = Duration::from_millis(10);
                 loop {
                     let mut login = std::pin::pin!(self.log_in(remote.tenure()));
-                    let early = timeout(SLOW_LOGIN_TIME, &mut login).await;
-                    if !matches!(early, Ok(Ok(_))) {
+                    let early_answer = timeout(SLOW_LOGIN_TIME, &mut login).await;
+                    let is_slow_or_refused = !matches!(early_answer, Ok(Ok(_)));
+                    if is_slow_or_refused {
                         stalled.notify_one();
                     }
-                    let answer = if let Ok(answer) = early { answer } else { login.await };
+                    let answer = match early_answer {
+                        Ok(answer) => answer,
+                        Err(_) => login.await,
+                    };
+
                     remote.note_login(answer.as_ref().err());
                     match answer {
                         Ok(physical) => return Some(physical),
@@ -377,14 +393,7 @@ pub(crate) fn search_writer<'a, S: Server>(
     Box::pin(async move {
         let remote = server.remote();
         // Several connections may have been found due at once.
-        let is_first = {
-            let mut search = remote.writer_search();
-            let is_due = search.is_due();
-            if is_due {
-                *search = WriterSearch { is_wanted: false, last: Some(Instant::now()) };
-            }
-            is_due
-        };
+        let is_first = remote.writer_search().try_begin();
         if is_first && let Ok(mut other) = server.log_in(remote.tenure()).await {
             let is_writer = other.tenure().is_some_and(|tenure| !tenure.is_read_only);
             Box::new(other).close().await;
@@ -398,11 +407,15 @@ pub(crate) fn search_writer<'a, S: Server>(
 }
 
 /// Completes a query that ends in `IN` with the names that a statement may call, in lower case.
+/// Returns `None` if it calls nothing.
 pub(crate) fn search_calls(query: &str, tokens: &[Token<'_>]) -> Option<Search> {
     let calls = tokens.windows(2).filter(|pair| pair[1].is("("));
     let names: BTreeSet<_> = calls.filter_map(|pair| pair[0].name()).collect();
+    if names.is_empty() {
+        return None;
+    }
     let sql = format!("{query} ({})", vec!["?"; names.len()].join(", "));
-    (!names.is_empty()).then(|| (sql, names.into_iter().map(Bound::from).collect()))
+    Some((sql, names.into_iter().map(Bound::from).collect()))
 }
 
 /// Implements [`PhysicalConnection::close`].

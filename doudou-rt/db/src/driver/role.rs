@@ -16,6 +16,7 @@ const ROLE_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 const FALLBACK_LIFETIME: Duration = Duration::from_secs(10);
 
 pub(crate) struct Role {
+    /// The rank of the server at the latest check. 0 is the first choice.
     rank: Rank,
     opened: Instant,
     checked: Instant,
@@ -25,8 +26,11 @@ impl Role {
     /// Returns the role of a new connection, if it was chosen from a list, or if a load balancer
     /// may also lead to a writer.
     pub(crate) fn new(rank: Rank, is_listed: bool) -> Option<Self> {
+        if !is_listed && rank != READ_ONLY {
+            return None;
+        }
         let now = Instant::now();
-        (is_listed || rank == READ_ONLY).then_some(Self { rank, opened: now, checked: now })
+        Some(Self { rank, opened: now, checked: now })
     }
 
     pub(crate) fn has_expired(&self) -> bool {
@@ -37,18 +41,18 @@ impl Role {
         self.checked.elapsed() >= ROLE_CHECK_INTERVAL
     }
 
-    /// Returns whether the server is at least as fit as before. `now` asks it.
+    /// Returns whether the server is at least as fit as before. `query` reads its current rank.
     pub(crate) async fn confirm(
         &mut self,
         remote: &Remote,
-        now: impl Future<Output = Option<Rank>>,
+        query: impl Future<Output = Option<Rank>>,
     ) -> bool {
-        let Ok(now) = tokio::time::timeout(ROLE_CHECK_TIMEOUT, now).await else {
+        let Ok(answer) = tokio::time::timeout(ROLE_CHECK_TIMEOUT, query).await else {
             // The other connections would each take as long to fail.
             remote.retire();
             return false;
         };
-        let Some(rank) = now.filter(|now| *now <= self.rank) else { return false };
+        let Some(rank) = answer.filter(|rank| *rank <= self.rank) else { return false };
         self.rank = rank;
         self.checked = Instant::now();
         true

@@ -35,6 +35,7 @@ tokio::task_local! {
 /// The connection of a statement, with its result unless it was abandoned.
 type Ended<T> = (Box<dyn PhysicalConnection>, Option<Result<T, Failure>>);
 
+/// A running statement that owns its connection, and that connection's place in the pool.
 pub(super) struct Running<T> {
     pub(super) work: BoxFuture<'static, Ended<T>>,
     canceller: Option<Arc<dyn Cancel>>,
@@ -48,7 +49,7 @@ impl<T: Send + 'static> Running<T> {
         may_cancel: bool,
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Self {
-        let canceller = may_cancel.then(|| physical.canceller()).flatten();
+        let canceller = if may_cancel { physical.canceller() } else { None };
         let work = Box::pin(async move {
             let mut attempt = work(&mut *physical);
             let result = poll_fn(move |context| match attempt.as_mut().poll(context) {
@@ -61,17 +62,25 @@ impl<T: Send + 'static> Running<T> {
         Self { work, canceller, place }
     }
 
-    /// Ends the statement and its transaction, and returns the connection to the pool. After a
-    /// timeout, the statement gets no more time, and `is_undone` learns whether it has no effect.
+    /// Ends the statement and its transaction, and returns the connection to the pool.
+    ///
+    /// `is_undone` is given after a timeout. The statement then gets no more time, and the channel
+    /// reports whether the statement is known to have no effect.
     pub(super) async fn recover(self, is_undone: Option<oneshot::Sender<bool>>) {
         let Self { mut work, canceller, place } = self;
+        let has_timed_out = is_undone.is_some();
+
+        // Let the statement end by itself, or else cancel it, or else abandon it.
         let mut ended = None;
-        if is_undone.is_none() {
+        if !has_timed_out {
             let time = if canceller.is_some() { DRAIN_TIMEOUT } else { LONG_DRAIN_TIMEOUT };
             ended = timeout(time, &mut work).await.ok();
         }
-        if let (None, Some(canceller)) = (&ended, &canceller) {
-            // A cancellation is lost if it arrives between the round trips of a statement.
+        if ended.is_none()
+            && let Some(canceller) = &canceller
+        {
+            // A cancellation is lost if it arrives between the round trips of a statement, so it is
+            // repeated until the statement ends or the server fails to confirm one.
             let cancel = async {
                 while ended.is_none() && place.pool.cancel(&**canceller).await != Some(false) {
                     ended = timeout(DRAIN_TIMEOUT, &mut work).await.ok();
@@ -85,11 +94,18 @@ impl<T: Send + 'static> Running<T> {
             Some(ended) => ended,
             None => ABANDON.scope((), work).await,
         };
-        let damage = result.map_or(Some(Damage::Connection), |result| Some(result.err()?.damage));
+
+        let damage = match result {
+            Some(result) => result.err().map(|failure| failure.damage),
+            // An abandoned statement leaves its connection in an unknown state.
+            None => Some(Damage::Connection),
+        };
         let is_lost = damage == Some(Damage::Connection);
         if let Some(is_undone) = is_undone {
-            let _ = is_undone.send(if is_lost { !physical.may_commit() } else { damage.is_some() });
+            let has_no_effect = if is_lost { !physical.may_commit() } else { damage.is_some() };
+            let _ = is_undone.send(has_no_effect);
         }
+
         if is_settled && !is_lost {
             roll_back(physical, place).await;
         } else {

@@ -62,10 +62,13 @@ thread_local! {
 
 /// Records the duration of a statement.
 pub(crate) fn observe_statement(labels: Labels, seconds: f64) {
-    let index = (labels[0].as_ptr().addr() ^ labels[1].as_ptr().addr()) % RECENT_SLOTS;
+    let [table, operation] = labels;
+    let index = (table.as_ptr().addr() ^ operation.as_ptr().addr()) % RECENT_SLOTS;
     // The thread-local is unavailable while the thread exits.
     let _ = RECENT.try_with(|recent| match &mut recent.borrow_mut()[index] {
-        Some((own, histogram)) if ptr::eq(own[0], labels[0]) && ptr::eq(own[1], labels[1]) => {
+        Some(([cached_table, cached_operation], histogram))
+            if ptr::eq(*cached_table, table) && ptr::eq(*cached_operation, operation) =>
+        {
             histogram.observe(seconds);
         }
         slot => {
@@ -136,10 +139,17 @@ impl Metrics {
 pub fn gather() -> Vec<MetricFamily> {
     let Some(metrics) = LazyLock::get(&METRICS) else { return Vec::new() };
     let pools = metrics.pools.lock().unwrap_or_else(PoisonError::into_inner);
-    let sizes = pools.iter().filter_map(Weak::upgrade).map(|pool| pool.size());
-    let (open, idle) = sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1));
+
+    let mut open = 0_usize;
+    let mut idle = 0_usize;
+    for pool in pools.iter().filter_map(Weak::upgrade) {
+        let (open_in_pool, idle_in_pool) = pool.size();
+        open += open_in_pool;
+        idle += idle_in_pool;
+    }
     metrics.connections.with_label_values(&["idle"]).set(idle as i64);
     metrics.connections.with_label_values(&["busy"]).set(open.saturating_sub(idle) as i64);
+
     let full = pools.iter().filter_map(Weak::upgrade).filter(|pool| pool.is_exhausted());
     metrics.full.set(full.count() as i64);
     #[cfg(any(feature = "mysql", feature = "postgres"))]

@@ -62,7 +62,7 @@ pub struct Options {
     pub(crate) target: Target,
     /// The variable and the file that name `target`, unless the program does.
     pub(crate) origin: Option<String>,
-    /// A sign that another database is meant.
+    /// The warning that the settings may have meant another database.
     pub(crate) conflict: Option<String>,
     /// Whether `target` is the database of a test, in which all tables are the program's own.
     pub(crate) is_scratch: bool,
@@ -143,12 +143,13 @@ impl Options {
     pub fn new(url: &str) -> Result<Self> {
         let (mut target, warnings) = Target::parse(url).map_err(invalid)?;
         warn(warnings);
-        // A URL has no way to confirm its zone.
+        // A URL has no way to confirm its zone, so only that variable is read from the environment.
         let confirmation = |name: &str| {
+            if name != declared::TIME_ZONE_CONFIRMED.about.name {
+                return Ok(None);
+            }
             let value = std::env::var(name).ok().filter(|value| !value.is_empty());
-            Ok(value
-                .filter(|_| name == declared::TIME_ZONE_CONFIRMED.about.name)
-                .map(Variable::exported))
+            Ok(value.map(Variable::exported))
         };
         target.read_zone(&confirmation).map_err(invalid)?;
         Ok(Self::defaults(target, cfg!(debug_assertions)))
@@ -168,10 +169,7 @@ impl Options {
         values: Values<'_>,
     ) -> Result<Self, doudou_connect::Error> {
         let millis = |millis: u32| Duration::from_millis(millis.into());
-        // Options that no variables describe still follow the `DB_PIPELINE=false` of the process.
-        let pipeline = declared::PIPELINE.read(values)?
-            && (values(declared::PIPELINE.about.name).is_some()
-                || declared::PIPELINE.read(&|name| std::env::var(name).ok()).unwrap_or(true));
+        let pipeline = read_pipeline(values)?;
         Ok(Self {
             zone: declared::TIME_ZONE.read(values)?.or_else(|| target.zone()),
             target,
@@ -275,14 +273,31 @@ impl Options {
     }
 }
 
+/// Reads `DB_PIPELINE`. If `values` lacks it, as for options that are built from a URL,
+/// `DB_PIPELINE=false` in the environment of the process still applies.
+fn read_pipeline(values: Values<'_>) -> Result<bool, doudou_connect::Error> {
+    if !declared::PIPELINE.read(values)? {
+        return Ok(false);
+    }
+    if values(declared::PIPELINE.about.name).is_some() {
+        return Ok(true);
+    }
+    Ok(declared::PIPELINE.read(&|name| std::env::var(name).ok()).unwrap_or(true))
+}
+
 /// Returns the source of a variable. `DB_HOST` of the environment may replace a file's URL.
 fn source(lookup: impl Fn(&str) -> Option<Variable>, name: &str) -> Source {
     let names: &[&str] = if name == "DATABASE_URL" { &[name, "DB_HOST"] } else { &[name] };
-    let in_file = names.iter().filter_map(|name| Some(lookup(name)?.file.is_some())).min();
-    in_file.map_or(
-        Source::Default,
-        |is_in_file| if is_in_file { Source::File } else { Source::Environment },
-    )
+    let mut source = Source::Default;
+    for name in names {
+        let Some(variable) = lookup(name) else { continue };
+        if variable.file.is_none() {
+            source = Source::Environment;
+        } else if source == Source::Default {
+            source = Source::File;
+        }
+    }
+    source
 }
 
 fn invalid(error: impl fmt::Display) -> Error {

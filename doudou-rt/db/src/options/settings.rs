@@ -51,15 +51,19 @@ pub fn settings() -> &'static [Setting] {
 /// Returns the time zone of the service. If no opened database declares one, as in a test, it is that
 /// of the variables.
 pub fn declared_zone() -> Option<&'static Zone> {
-    static READ: OnceLock<Option<Zone>> = OnceLock::new();
-    let read = || {
-        let files = crate::env::load().ok()?;
-        let lookup = crate::env::lookup(&files);
-        let of_url =
-            || Target::choose(&|name| Ok(lookup(name)), &files.profile).ok()?.target.zone();
-        TIME_ZONE.read(&|name| Some(lookup(name)?.value)).ok()?.or_else(of_url)
-    };
-    ZONE.get().or_else(|| READ.get_or_init(read).as_ref())
+    static FROM_VARIABLES: OnceLock<Option<Zone>> = OnceLock::new();
+    ZONE.get().or_else(|| FROM_VARIABLES.get_or_init(zone_from_variables).as_ref())
+}
+
+/// Reads `DB_TIME_ZONE`, or else the zone of the database's URL. Any error yields `None`.
+fn zone_from_variables() -> Option<Zone> {
+    let files = crate::env::load().ok()?;
+    let lookup = crate::env::lookup(&files);
+    if let Some(zone) = TIME_ZONE.read(&|name| Some(lookup(name)?.value)).ok()? {
+        return Some(zone);
+    }
+    let chosen = Target::choose(&|name| Ok(lookup(name)), &files.profile).ok()?;
+    chosen.target.zone()
 }
 
 /// Records the options of a database, unless it is not the first.
@@ -67,13 +71,19 @@ pub(crate) fn publish(options: &Options) {
     if let Some(zone) = &options.zone {
         ZONE.get_or_init(|| zone.clone());
     }
-    OPENED.get_or_init(|| {
-        let changed = |(now, read): (Setting, &Setting)| {
-            if now.value == read.value { read.clone() } else { now }
-        };
-        let now = describe(options, |_| Source::Program);
-        now.into_iter().zip(&options.as_read).map(changed).collect()
-    });
+    OPENED.get_or_init(|| effective_settings(options));
+}
+
+/// Describes the options. The source of a value is the program if code has changed the value since
+/// it was read.
+fn effective_settings(options: &Options) -> Vec<Setting> {
+    let current = describe(options, |_| Source::Program);
+    let mut settings = Vec::new();
+    for (setting, as_read) in current.into_iter().zip(&options.as_read) {
+        let is_changed = setting.value != as_read.value;
+        settings.push(if is_changed { setting } else { as_read.clone() });
+    }
+    settings
 }
 
 /// Describes the options. `source` takes the name of a variable.

@@ -217,11 +217,14 @@ pub(crate) fn stated_charset<'a>(
     table: &'a declared::Table,
     column: &'a declared::Column,
 ) -> (&'a str, &'a str) {
-    let stated = [&column.collation, &column.charset, &table.collation, &table.charset];
-    let stated = stated.into_iter().flatten().next().map_or("utf8mb4", String::as_str);
-    (stated.split('_').next().unwrap_or(stated), stated)
+    let by_precedence = [&column.collation, &column.charset, &table.collation, &table.charset];
+    let stated = by_precedence.into_iter().flatten().next().map_or("utf8mb4", String::as_str);
+    // The name of a collation begins with its charset, as in `utf8mb4_bin`.
+    let charset = stated.split('_').next().unwrap_or(stated);
+    (charset, stated)
 }
 
+/// Whether a field of this kind can read every value of a column of this type.
 fn reads_all(kind: FieldKind, ty: &Type) -> bool {
     match (kind, ty) {
         (FieldKind::Integer { min, max }, Type::Integer { min: low, max: high }) => {

@@ -52,21 +52,28 @@ impl Marker {
 impl Shape {
     /// Returns the columns that a soft delete writes.
     pub(crate) fn markers(&self) -> impl Iterator<Item = Marker> {
-        let is_plain = |at: &usize| self.stated_markers.iter().all(|marker| marker.column != *at);
-        let plain = self.deleted.filter(is_plain).map(|at| {
-            if self.columns()[at].nullable {
-                Marker::new(at, Mark::Now, Some(Live::Null))
-            } else {
-                Marker::new(at, Mark::Number(1), Some(Live::Number(0)))
-            }
-        });
-        plain.into_iter().chain(self.stated_markers.iter().copied())
+        self.plain_marker().into_iter().chain(self.stated_markers.iter().copied())
+    }
+
+    /// Returns the marker of a plain `#[dd(deleted)]` column, which the stated markers omit. It is
+    /// a time if the column is nullable, and otherwise a flag.
+    fn plain_marker(&self) -> Option<Marker> {
+        let column = self.deleted?;
+        if self.stated_markers.iter().any(|marker| marker.column == column) {
+            return None;
+        }
+        if self.columns()[column].nullable {
+            Some(Marker::new(column, Mark::Now, Some(Live::Null)))
+        } else {
+            Some(Marker::new(column, Mark::Number(1), Some(Live::Number(0))))
+        }
     }
 
     /// Returns the column that decides whether a row is deleted, and its value in live rows.
     pub(crate) fn live(&self) -> Option<(usize, Live)> {
         let column = self.deleted?;
-        Some((column, self.markers().find(|marker| marker.column == column)?.live?))
+        let marker = self.markers().find(|marker| marker.column == column)?;
+        Some((column, marker.live?))
     }
 
     /// Returns a number as a value of a marker, which may be a column of text.

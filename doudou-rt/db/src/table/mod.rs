@@ -291,7 +291,7 @@ impl Shape {
     /// Whether a column is the first of an index, or follows only the tenant there.
     pub(crate) fn leads(&self, index: &Index, column: &str) -> bool {
         let part_is = |at: usize, name: &str| match index.parts.get(at).map(|part| &part.key) {
-            Some(declared::IndexKey::Column(own)) => own == name,
+            Some(declared::IndexKey::Column(indexed)) => indexed == name,
             _ => false,
         };
         let starts_with_tenant =
@@ -373,8 +373,9 @@ impl Shape {
                 && key.columns.iter().all(|name| other.columns.contains(name))
         };
         let ties_tenants = |other: &ForeignKey| {
-            other.columns.iter().zip(&other.references).any(|(own, theirs)| {
-                self.position(own) == self.tenant() && parent.position(theirs) == parent.tenant()
+            other.columns.iter().zip(&other.references).any(|(column, referenced)| {
+                self.position(column) == self.tenant()
+                    && parent.position(referenced) == parent.tenant()
             })
         };
         self.table().foreign_keys.iter().any(|other| includes_key(other) && ties_tenants(other))
@@ -393,8 +394,8 @@ fn find_name<'a, I: Iterator<Item = &'a String>>(
     names: impl Fn() -> I,
     name: &str,
 ) -> Option<usize> {
-    let is_similar = |own: &String| own.to_lowercase() == name.to_lowercase();
-    names().position(|own| own == name).or_else(|| names().position(is_similar))
+    let is_similar = |candidate: &String| candidate.to_lowercase() == name.to_lowercase();
+    names().position(|candidate| candidate == name).or_else(|| names().position(is_similar))
 }
 
 /// Implements [`Shape::position`], also while the shape's details are being computed.

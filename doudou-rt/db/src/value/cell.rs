@@ -75,9 +75,11 @@ impl<'a> Cell<'a> {
     #[cold]
     fn whole(self) -> Result<i128, BoxError> {
         let text = self.string()?;
-        let whole =
-            text.split_once('.').filter(|(_, rest)| rest.bytes().all(|digit| digit == b'0'));
-        Ok(whole.map_or(&*text, |(whole, _)| whole).parse()?)
+        let digits = match text.split_once('.') {
+            Some((whole, fraction)) if fraction.bytes().all(|digit| digit == b'0') => whole,
+            _ => &*text,
+        };
+        Ok(digits.parse()?)
     }
 
     /// Returns any value as text.
@@ -112,22 +114,30 @@ impl<'a> Cell<'a> {
     /// Returns a time in UTC.
     pub(super) fn instant(self) -> Result<NaiveDateTime, BoxError> {
         let time = self.date_time()?;
-        let has_offset = || {
-            let Content::Bytes(text) = self.0 else { return false };
-            text.iter().skip("2026-01-31".len()).any(|byte| b"+-ZzUu".contains(byte))
-        };
-        let Some(zone) = self.1.filter(|_| !has_offset()) else { return Ok(time) };
+        let Self(_, Some(zone)) = self else { return Ok(time) };
+        if self.has_offset() {
+            // Parsing has converted it to UTC already.
+            return Ok(time);
+        }
         let offset = TimeDelta::seconds(zone.offset_of_local(time.and_utc().timestamp()).into());
         Ok(time.checked_sub_signed(offset).ok_or("the time is out of range")?)
+    }
+
+    /// Whether the value is a text with an offset after its date, such as `+01:00`, `Z` or `UTC`.
+    fn has_offset(self) -> bool {
+        let Content::Bytes(text) = self.0 else { return false };
+        text.iter().skip("2026-01-31".len()).any(|byte| b"+-ZzUu".contains(byte))
     }
 }
 
 /// Parses a date, with or without a time and an offset, in the forms that common tools write. The
 /// result is in UTC.
 pub(crate) fn parse_date_time(text: &str) -> chrono::ParseResult<NaiveDateTime> {
-    // The first parser is the fastest. With a zone, it takes the form that the ORM writes.
-    let is_own = matches!(text.as_bytes().get(19..), Some([b'.', _, _, _, _, _, b'0'..=b'9']));
-    let zoned = if is_own { Cow::Owned([text, "Z"].concat()) } else { text.into() };
+    // The first parser is the fastest, but it needs an offset. So a `Z` is added to the form that
+    // the ORM writes, in which six fractional digits follow the seconds.
+    let after_seconds = text.as_bytes().get("2026-01-31 23:59:59".len()..);
+    let is_orm_form = matches!(after_seconds, Some([b'.', _, _, _, _, _, b'0'..=b'9']));
+    let zoned = if is_orm_form { Cow::Owned([text, "Z"].concat()) } else { text.into() };
     DateTime::parse_from_rfc3339(&zoned)
         .map(|time| time.naive_utc())
         .or_else(|_| text.parse())

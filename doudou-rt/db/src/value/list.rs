@@ -55,6 +55,7 @@ impl Bound {
             Self::Integer(number) => number.to_string(),
             Self::Time(micros) => micros.to_string(),
             Self::Float(number) if !number.is_finite() => return Self::invalid("it is not finite"),
+            // Adding zero turns `-0.0` into `0.0`, so that the two have equal JSON.
             Self::Float(number) => Json::from(number + 0.0).to_string(),
             Self::Decimal(text) if text.contains('.') => {
                 quoted(text.trim_end_matches('0').trim_end_matches('.').to_owned())

@@ -13,21 +13,30 @@ pub(super) struct Placement {
     placed: Vec<usize>,
 }
 
+/// A field for which a result has no single column.
+struct Unmatched {
+    field: &'static str,
+    reason: &'static str,
+}
+
+/// Whether two names are equal, ignoring case.
 fn same(one: &str, other: &str) -> bool {
     one == other || one.to_lowercase() == other.to_lowercase()
 }
 
 /// Returns the position of each field among `names`, if each occurs exactly once.
-fn find<'f>(fields: &[&'f str], names: &[String]) -> Result<Vec<usize>, (&'f str, &'static str)> {
-    let position = |field: &&'f str| {
-        let mut found = (0..names.len()).filter(|at| same(&names[*at], field));
-        match (found.next(), found.next()) {
-            (Some(at), None) => Ok(at),
-            (None, _) => Err((*field, "the result has no column of this name; select it")),
-            _ => Err((*field, "the result has several columns of this name; list the columns")),
-        }
+fn find_fields(fields: &[&'static str], names: &[String]) -> Result<Vec<usize>, Unmatched> {
+    fields.iter().map(|&field| find_field(field, names)).collect()
+}
+
+fn find_field(field: &'static str, names: &[String]) -> Result<usize, Unmatched> {
+    let mut positions = (0..names.len()).filter(|&at| same(&names[at], field));
+    let reason = match (positions.next(), positions.next()) {
+        (Some(at), None) => return Ok(at),
+        (None, _) => "the result has no column of this name; select it",
+        _ => "the result has several columns of this name; list the columns",
     };
-    fields.iter().map(position).collect()
+    Err(Unmatched { field, reason })
 }
 
 impl Placement {
@@ -45,42 +54,68 @@ impl Placement {
         if self.placed.contains(&start) {
             return Ok(());
         }
-        let end = start + fields.len();
-        let is_shifted = self.has_star && self.names.len() != self.columns.len();
-        // Tables of a join share names such as `id`, so the table's own place is searched first.
-        let own = self.names.get(start..end).filter(|_| start == 0 || !is_shifted);
-        let found = match own.map(|names| find(fields, names)) {
-            Some(Ok(found)) => found.into_iter().map(|at| start + at).collect(),
-            _ => match find(fields, &self.names) {
-                Ok(found) => found,
-                Err(_) if !self.has_star && own.is_some_and(|own| is_in_order(fields, own)) => {
-                    (start..end).collect()
-                }
-                Err((field, reason)) => {
-                    return Err(Error::Decode { column: field.to_owned(), reason: reason.into() });
-                }
-            },
-        };
-        if is_shifted {
-            self.columns.iter_mut().skip(end).for_each(|column| *column = None);
+        let table_columns = self.find_table(start, fields)?;
+
+        if self.is_shifted() {
+            let end = start + fields.len();
+            for column in self.columns.iter_mut().skip(end) {
+                *column = None;
+            }
         }
-        for (column, at) in self.columns.iter_mut().skip(start).zip(found) {
+        for (column, at) in self.columns.iter_mut().skip(start).zip(table_columns) {
             *column = Some(at);
         }
         self.placed.push(start);
         Ok(())
+    }
+
+    /// Whether `*` has given another number of columns than the type reads. The positions of the
+    /// values after a table are then unknown.
+    fn is_shifted(&self) -> bool {
+        self.has_star && self.names.len() != self.columns.len()
+    }
+
+    /// Returns the column of each field of a table whose first field is the value number `start`.
+    fn find_table(&self, start: usize, fields: &[&'static str]) -> Result<Vec<usize>> {
+        let end = start + fields.len();
+        let is_place_known = start == 0 || !self.is_shifted();
+        let names_in_place = if is_place_known { self.names.get(start..end) } else { None };
+
+        // Tables of a join share names such as `id`, so the table's own place is searched first.
+        if let Some(names) = names_in_place
+            && let Ok(offsets) = find_fields(fields, names)
+        {
+            return Ok(offsets.into_iter().map(|offset| start + offset).collect());
+        }
+
+        let Unmatched { field, reason } = match find_fields(fields, &self.names) {
+            Ok(columns) => return Ok(columns),
+            Err(unmatched) => unmatched,
+        };
+
+        // Without `*`, the author has chosen the order, so the columns may be read by position.
+        if !self.has_star
+            && let Some(names) = names_in_place
+            && is_in_order(fields, names)
+        {
+            return Ok((start..end).collect());
+        }
+        Err(Error::Decode { column: field.to_owned(), reason: reason.into() })
     }
 }
 
 /// Returns whether listed columns, some without a field's name, can be read by position. Warns once
 /// for each such field.
 fn is_in_order(fields: &[&'static str], names: &[String]) -> bool {
-    let mut unnamed = fields.iter().zip(names).filter(|(field, name)| !same(field, name));
-    if unnamed.clone().any(|(_, name)| fields.iter().any(|field| same(field, name))) {
+    let mut mismatches = fields.iter().zip(names).filter(|(field, name)| !same(field, name));
+    let has_name_of_other_field =
+        mismatches.clone().any(|(_, name)| fields.iter().any(|field| same(field, name)));
+    if has_name_of_other_field {
         return false;
     }
+
     if let Some((field, name)) =
-        unnamed.find(|(field, _)| doudou_text::is_first(module_path!(), field, 1000))
+        mismatches.find(|(field, _)| doudou_text::is_first(module_path!(), field, 1000))
     {
         doudou_text::log!(
             WARN,

@@ -15,23 +15,31 @@ const ROUNDED: &str = "its JSON has a number with more digits than the field kee
 pub(super) fn read_exactly<V: Value>(cell: Cell<'_>) -> Result<V, BoxError> {
     let value = V::from_cell(cell)?;
     let stored = cell.string()?;
-    let long: Vec<_> = numbers(&stored).filter(|number| !is_kept(number)).collect();
-    if !long.is_empty()
+    let long_numbers: Vec<_> = numbers(&stored).filter(|number| !is_kept(number)).collect();
+    if !long_numbers.is_empty()
         && let Bound::Text(written) = value.to_bound()
+        && rounds_any(&written, &long_numbers)
     {
-        // The field may hold such a number exactly, as a `u128` does, or omit it.
-        let bits = |number: &str| number.parse().ok().map(f64::to_bits);
-        let exact: HashSet<_> = numbers(&written).collect();
-        let near: HashSet<_> = numbers(&written).map(bits).collect();
-        if long.iter().any(|number| !exact.contains(number) && near.contains(&bits(number))) {
-            return Err(ROUNDED.into());
-        }
+        return Err(ROUNDED.into());
     }
     Ok(value)
 }
 
+/// Whether the document `written` has one of the stored numbers only in a rounded form: as the same
+/// double, but with other digits. The field may also hold such a number exactly, as a `u128` does,
+/// or omit it.
+fn rounds_any(written: &str, stored_numbers: &[&str]) -> bool {
+    let as_double = |number: &str| number.parse().ok().map(f64::to_bits);
+    let texts: HashSet<_> = numbers(written).collect();
+    let doubles: HashSet<_> = numbers(written).map(as_double).collect();
+    stored_numbers
+        .iter()
+        .any(|&number| !texts.contains(number) && doubles.contains(&as_double(number)))
+}
+
 /// Returns whether a number is an integer of 64 bits, or a double as programs print it.
 fn is_kept(number: &str) -> bool {
+    // A double keeps 15 significant digits.
     if number.len() <= 15 || number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok() {
         return true;
     }
@@ -50,13 +58,17 @@ fn digits(number: &str) -> String {
     mantissa.trim_matches(['-', '0', '.']).replace('.', "")
 }
 
+/// Returns the numbers of a JSON text, without those inside its strings.
 fn numbers(json: &str) -> impl Iterator<Item = &str> {
     let mut is_quoted = false;
     let mut is_escaped = false;
     let is_separator = move |letter: char| {
-        is_quoted ^= letter == '"' && !is_escaped;
+        if letter == '"' && !is_escaped {
+            is_quoted = !is_quoted;
+        }
         is_escaped = letter == '\\' && !is_escaped;
         is_quoted || !matches!(letter, '0'..='9' | '-' | '+' | '.' | 'e' | 'E')
     };
+    // A lone `e` is the last letter of `true` or `false`.
     json.split(is_separator).filter(|part| !matches!(*part, "" | "e"))
 }

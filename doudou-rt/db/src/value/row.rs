@@ -20,7 +20,7 @@ pub(crate) struct UnexpectedNull;
 pub(crate) trait ResultRows: Send + Sync {
     fn len(&self) -> usize;
 
-    /// Returns a value. It fails with [`NULL`] if there is none.
+    /// Returns a value. It fails with [`UnexpectedNull`] if there is none.
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError>;
 
     /// Returns whether a column exists and is `NULL`.
@@ -82,7 +82,10 @@ impl Fetched {
     }
 
     pub(crate) fn first<R: Read>(&self) -> Result<Option<R>> {
-        (!self.is_empty()).then(|| self.read(0, 0)).transpose()
+        if self.is_empty() {
+            return Ok(None);
+        }
+        self.read(0, 0).map(Some)
     }
 
     pub(crate) fn all<R: Read>(&self) -> Result<Vec<R>> {
@@ -117,6 +120,7 @@ pub struct Cells<'a> {
     position: usize,
     /// The position after the last column of the latest table.
     table_end: usize,
+    /// The column of each value in raw SQL. Without it, the values are in the columns' order.
     placement: Option<&'a mut Placement>,
 }
 
@@ -140,6 +144,7 @@ impl<'a> Cells<'a> {
         self.placement.as_mut().map_or(Ok(()), |placement| placement.place(self.position, names))
     }
 
+    /// Returns the result's column for the value at `position`, or `None` if that is unknown.
     #[inline]
     fn column(&self, position: usize) -> Option<usize> {
         self.placement.as_ref().map_or(Some(position), |placement| placement.column(position))
@@ -156,10 +161,12 @@ impl<'a> Cells<'a> {
     /// Skips the next `width` columns if all of them are `NULL`.
     #[inline]
     fn skip_nulls(&mut self, width: usize) -> bool {
-        let nulls = (self.position..self.position + width)
+        let are_all_null = (self.position..self.position + width)
             .all(|at| self.column(at).is_some_and(|column| self.rows.is_null(self.row, column)));
-        self.position += if nulls { width } else { 0 };
-        nulls
+        if are_all_null {
+            self.position += width;
+        }
+        are_all_null
     }
 
     /// Returns an error that names the column that was read last.
@@ -195,7 +202,7 @@ impl<V: Value> Read for V {
 
     #[inline]
     fn read(cells: &mut Cells<'_>) -> Result<Self> {
-        // Only a table's row can be written back as a whole.
+        // Only a table's row can be written back as a whole, so only its JSON must not be rounded.
         let is_checked = matches!(V::KIND, FieldKind::Json) && cells.position < cells.table_end;
         let read =
             |cell| if is_checked { rounding::read_exactly(cell) } else { V::from_cell(cell) };

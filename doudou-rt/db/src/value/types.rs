@@ -88,14 +88,8 @@ value!(Uuid, Uuid, |uuid| Bound::Uuid(*uuid), |cell| match cell.bytes()? {
     bytes if bytes.len() == 16 => Self::from_slice(bytes)?,
     text => Self::try_parse_ascii(text)?,
 });
-value!(Decimal, Decimal(28), |number| Bound::Decimal(number.to_string()), |cell| match &*cell
-    .string()?
-{
-    text if text.contains('e') => Self::from_scientific(text)?,
-    // Only trailing zeros may be dropped to make the number fit.
-    text if text.contains('.') => Self::from_str_exact(text)
-        .or_else(|_| Self::from_str_exact(text.trim_end_matches('0').trim_end_matches('.')))?,
-    text => Self::from_str_exact(text)?,
+value!(Decimal, Decimal(28), |number| Bound::Decimal(number.to_string()), |cell| {
+    parse_decimal(&cell.string()?)?
 });
 #[cfg(feature = "bigdecimal")]
 value!(
@@ -107,6 +101,21 @@ value!(
     },
     |cell| cell.string()?.parse()?
 );
+
+/// Parses a decimal in plain or scientific notation.
+#[inline]
+fn parse_decimal(text: &str) -> Result<Decimal, rust_decimal::Error> {
+    if text.contains('e') {
+        return Decimal::from_scientific(text);
+    }
+    match Decimal::from_str_exact(text) {
+        // Only trailing zeros may be dropped to make the number fit.
+        Err(_) if text.contains('.') => {
+            Decimal::from_str_exact(text.trim_end_matches('0').trim_end_matches('.'))
+        }
+        result => result,
+    }
+}
 
 impl Value for u8 {
     const KIND: FieldKind = FieldKind::Integer { min: 0, max: Self::MAX as i128 };

@@ -66,6 +66,7 @@ pub(crate) struct Replicas {
     bookmarks: Mutex<HashMap<Bookmark, Instant>>,
     /// The end of the latest schema migration, whose changes every read needs.
     migrated: Mutex<Instant>,
+    /// The counter by which the suitable replicas are taken in turn.
     next: AtomicUsize,
     /// The tasks of the monitor, which end on drop.
     tasks: Mutex<JoinSet<()>>,
@@ -94,8 +95,7 @@ pub(crate) struct Node {
     pub(crate) pool: OnceLock<Arc<Pool>>,
     progress: Mutex<Progress>,
     probe: Arc<tokio::sync::Mutex<Probe>>,
-    /// The latest time of each [`Trouble`].
-    troubles: Mutex<[Option<Instant>; 2]>,
+    troubles: Mutex<LatestTroubles>,
     /// The time of the latest answer to a read behind a pooler.
     answered: Mutex<Option<Instant>>,
 }
@@ -105,7 +105,26 @@ pub(crate) struct Node {
 enum Trouble {
     /// The pool is busy, or logins fail. Its idle connections still serve reads.
     NoConnection,
+    /// The replica has shown no work on a read.
     Stall,
+}
+
+/// The latest time of each [`Trouble`].
+#[derive(Default, Clone, Copy)]
+struct LatestTroubles {
+    no_connection: Option<Instant>,
+    stall: Option<Instant>,
+}
+
+impl LatestTroubles {
+    /// Notes that a trouble occurs now, and returns its previous time.
+    fn record(&mut self, trouble: Trouble) -> Option<Instant> {
+        let latest = match trouble {
+            Trouble::NoConnection => &mut self.no_connection,
+            Trouble::Stall => &mut self.stall,
+        };
+        latest.replace(Instant::now())
+    }
 }
 
 #[derive(Default)]
@@ -120,7 +139,9 @@ struct Progress {
 pub(crate) struct Choice<'a> {
     pub(crate) node: &'a Node,
     pub(crate) pool: &'a Arc<Pool>,
+    /// The latest sample that the replica had reached when it was chosen.
     reached: Arc<Sample>,
+    /// The time up to which the read needs the primary's commits.
     needed: Instant,
     has_bookmark: bool,
     /// Whether the server, behind a pooler, has answered just before the read.
@@ -142,17 +163,24 @@ impl Replicas {
         let signals = Arc::<Signals>::default();
         let mut tasks = JoinSet::new();
         tasks.spawn(monitor::sample_primary(Arc::clone(primary), Arc::clone(&signals)).await?);
+
         let mut nodes = Vec::new();
         for (name, options) in replicas {
-            let (pool, progress, probe, troubles, answered) = Default::default();
-            let node = Arc::new(Node { name, options, pool, progress, probe, troubles, answered });
+            let node = Arc::new(Node::new(name, options));
             tasks.spawn(monitor::follow_replica(Arc::clone(&node), Arc::clone(&signals), open));
             nodes.push(node);
         }
-        let are_ready = || nodes.iter().all(|node| node.is_usable()).then_some(());
+
+        let are_ready = || if nodes.iter().all(|node| node.is_usable()) { Some(()) } else { None };
         let _ = timeout(STARTUP_TIMEOUT, signals.until(are_ready)).await;
-        let (bookmarks, next) = Default::default();
-        Ok(Self { nodes, signals, bookmarks, migrated, next, tasks: Mutex::new(tasks) })
+        Ok(Self {
+            nodes,
+            signals,
+            bookmarks: Mutex::default(),
+            migrated,
+            next: AtomicUsize::new(0),
+            tasks: Mutex::new(tasks),
+        })
     }
 
     /// Returns a replica that has the commits of `bookmark`, and all that the reads of `history`
@@ -165,15 +193,16 @@ impl Replicas {
     ) -> Option<Choice<'_>> {
         let migrated = *lock(&self.migrated);
         let needed = bookmark.map_or(migrated, |bookmark| self.first_use(bookmark).max(migrated));
-        let mut has_asked = false;
+
+        let mut has_asked_for_sample = false;
+        // The closure returns `Some` to end the wait, with or without a replica.
         let decision = self.signals.until(|| {
             let choice = self.find(needed, history, bookmark.is_some());
-            let is_close =
-                |node: &Arc<Node>| node.is_usable() && !node.is_avoided() && node.lag() < patience;
-            if choice.is_some() || !self.nodes.iter().any(is_close) {
+            if choice.is_some() || !self.is_worth_waiting(patience) {
                 return Some(choice);
             }
-            if !std::mem::replace(&mut has_asked, true) {
+            if !has_asked_for_sample {
+                has_asked_for_sample = true;
                 self.signals.demand.notify_one();
             }
             None
@@ -181,6 +210,14 @@ impl Replicas {
         harmless(pin!(timeout(patience, decision))).await.ok()?
     }
 
+    /// Whether a replica that is in use lags by less than `patience`.
+    fn is_worth_waiting(&self, patience: Duration) -> bool {
+        self.nodes
+            .iter()
+            .any(|node| node.is_usable() && !node.is_avoided() && node.lag() < patience)
+    }
+
+    /// Returns the time at which this process first saw a bookmark, which is now for a new one.
     fn first_use(&self, bookmark: Bookmark) -> Instant {
         let mut bookmarks = lock(&self.bookmarks);
         if bookmarks.len() == MAX_BOOKMARKS {
@@ -198,23 +235,12 @@ impl Replicas {
         has_bookmark: bool,
     ) -> Option<Choice<'_>> {
         let available = self.nodes.iter().filter(|node| !node.is_avoided());
-        let mut suitable: Vec<_> = available
-            .filter_map(|node| {
-                let others = [node.oldest_allowed(), history.last_elsewhere(node.id())];
-                let needed = others.into_iter().flatten().fold(needed, Instant::max);
-                let reached =
-                    lock(&node.progress).reached.clone().filter(|sample| sample.time > needed)?;
-                Some(Choice {
-                    node,
-                    pool: node.pool.get()?,
-                    reached,
-                    needed,
-                    has_bookmark,
-                    is_underway: false.into(),
-                })
-            })
-            .collect();
-        if let count @ 2.. = suitable.len() {
+        let mut suitable: Vec<_> =
+            available.filter_map(|node| node.candidate(needed, history, has_bookmark)).collect();
+
+        // Of equally good replicas, `min_by_key` takes the first.
+        let count = suitable.len();
+        if count > 1 {
             suitable.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % count);
         }
         let lags = |node: &Node| node.lag() > node.options.replica_max_lag / 10;
@@ -258,6 +284,36 @@ impl Signals {
 }
 
 impl Node {
+    fn new(name: String, options: Options) -> Self {
+        Self {
+            name,
+            options,
+            pool: OnceLock::new(),
+            progress: Mutex::default(),
+            probe: Arc::default(),
+            troubles: Mutex::default(),
+            answered: Mutex::default(),
+        }
+    }
+
+    /// Returns this replica as a choice, if it has the commits up to `needed`, is within the lag
+    /// limit, and has all that the reads of `history` have seen on other servers.
+    fn candidate(
+        &self,
+        needed: Instant,
+        history: &ReadHistory,
+        has_bookmark: bool,
+    ) -> Option<Choice<'_>> {
+        let other_needs = [self.oldest_allowed(), history.last_elsewhere(self.id())];
+        let needed = other_needs.into_iter().flatten().fold(needed, Instant::max);
+        let reached = lock(&self.progress).reached.clone()?;
+        if reached.time <= needed {
+            return None;
+        }
+        let pool = self.pool.get()?;
+        Some(Choice { node: self, pool, reached, needed, has_bookmark, is_underway: false.into() })
+    }
+
     /// Returns the number of this server in a [`ReadHistory`].
     pub(crate) fn id(&self) -> usize {
         std::ptr::from_ref(self).addr()
@@ -270,27 +326,37 @@ impl Node {
 
     /// Returns whether the replica serves the reads that have no bookmark.
     pub(crate) fn is_usable(&self) -> bool {
-        lock(&self.progress).reached.as_ref().map(|sample| sample.time) > self.oldest_allowed()
+        let progress = lock(&self.progress);
+        let Some(reached) = &progress.reached else { return false };
+        self.oldest_allowed().is_none_or(|oldest| reached.time > oldest)
     }
 
     /// Sends the next reads elsewhere, so that they don't each wait for this replica first.
     fn avoid(&self, trouble: Trouble, cause: impl Display) {
-        let last = lock(&self.troubles)[trouble as usize].replace(Instant::now());
+        let last = lock(&self.troubles).record(trouble);
         if last.is_none_or(|last| last.elapsed() >= LOG_AGAIN_AFTER) {
             let name = &self.name;
             doudou_text::log!(WARN, "reads move away from the read replica {name}: {cause}");
         }
     }
 
+    /// Whether a recent [`Trouble`] keeps reads from this replica.
     fn is_avoided(&self) -> bool {
-        let troubles = *lock(&self.troubles);
-        let has = |trouble: Trouble| {
-            troubles[trouble as usize].is_some_and(|time| time.elapsed() < EJECTION_TIME)
-        };
-        let has_idle = |pool: &Arc<Pool>| pool.size().1 > 0 && !pool.is_exhausted();
-        has(Trouble::Stall) || has(Trouble::NoConnection) && !self.pool.get().is_some_and(has_idle)
+        let LatestTroubles { no_connection, stall } = *lock(&self.troubles);
+        let is_recent = |time: Instant| time.elapsed() < EJECTION_TIME;
+        if stall.is_some_and(is_recent) {
+            return true;
+        }
+        no_connection.is_some_and(is_recent) && !self.has_idle_connection()
     }
 
+    fn has_idle_connection(&self) -> bool {
+        let Some(pool) = self.pool.get() else { return false };
+        let (_, idle) = pool.size();
+        idle > 0 && !pool.is_exhausted()
+    }
+
+    /// Returns the current time minus `DB_REPLICA_MAX_LAG`, or `None` if that underflows.
     fn oldest_allowed(&self) -> Option<Instant> {
         Instant::now().checked_sub(self.options.replica_max_lag)
     }
@@ -315,17 +381,23 @@ impl Choice<'_> {
         Ok(has_commits)
     }
 
+    /// Returns whether the server has the needed commits. If `may_remember` is set, an earlier
+    /// answer in the same session may save the query.
     async fn has_commits(&self, connection: &mut Connection, may_remember: bool) -> Result<bool> {
         let physical = connection.physical()?;
-        if may_remember && physical.tenure().and_then(|tenure| tenure.reached) > Some(self.needed) {
+        if may_remember
+            && let Some(tenure) = physical.tenure()
+            && tenure.reached.is_some_and(|reached| reached > self.needed)
+        {
             return Ok(true);
         }
-        let mut own = connection.position().await?;
-        own.recognize(&self.reached.position);
-        let has_all = own.replication != Replication::Restoring
-            && own.lacks(&self.reached.position).is_none();
+
+        let mut position = connection.position().await?;
+        position.recognize(&self.reached.position);
+        let has_all = position.replication != Replication::Restoring
+            && position.lacks(&self.reached.position).is_none();
         if let Some(tenure) = connection.physical()?.tenure() {
-            tenure.reached = has_all.then_some(self.reached.time);
+            tenure.reached = if has_all { Some(self.reached.time) } else { None };
         }
         Ok(has_all)
     }

@@ -16,6 +16,9 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 /// The most samples that are kept for a replica that lags.
 const MAX_PENDING: usize = 256;
+/// The number of times that a replica's position must advance to show that it replicates, after it
+/// has lost commits or lagged too long. A restore advances it once.
+const MOVES_TO_PROVE_REPLICATION: u8 = 2;
 
 /// Checks that the primary has a log position, and returns the task that samples it.
 pub(super) async fn sample_primary(
@@ -59,35 +62,46 @@ pub(super) async fn sample_primary(
     })
 }
 
+/// A position of the replica itself.
+struct Reading {
+    position: Position,
+    /// The time just after it was read.
+    time: Instant,
+}
+
 /// The comparison of one replica with the primary.
 #[derive(Default)]
 struct Comparison {
     /// The samples that the replica has not reached, the oldest first.
     pending: Vec<Arc<Sample>>,
-    /// The replica's own latest position, with the time just after it was read.
-    own: Option<(Position, Instant)>,
+    /// The replica's latest position.
+    reading: Option<Reading>,
     /// Whether the replica had commits before the primary had them; `None` until that is known.
     ///
     /// Its numbers then prove nothing: it follows another server, or the primary was restored.
     is_ahead: Option<bool>,
     /// Whether it was seen to follow another server. Its own later commits, such as `FLUSH
-    /// PRIVILEGES`, are then none that a failover has lost.
+    /// PRIVILEGES`, are then not taken for commits that a failover has lost.
     has_followed: bool,
     /// The state of its replication, with [`Replication::Unknown`] decided.
     replication: Replication,
-    /// The number of times that its position must move to show that it replicates. A restore moves
-    /// it once.
+    /// The number of times that its position must still advance to show that it replicates.
     missing_moves: u8,
 }
 
 impl Comparison {
+    /// Adds a sample of the primary to the pending ones.
     fn add_sample(&mut self, sample: Arc<Sample>) {
-        if let Some((own, _)) = self.own.as_ref().filter(|(_, time)| *time < sample.time) {
-            let ignored = own.own_log.as_ref().filter(|_| self.has_followed);
-            let is_ahead = own.exceeds(&sample.position, ignored);
-            self.has_followed = !is_ahead && own.own_log != sample.position.own_log;
+        // Only a sample that began after the replica's answer shows whether the replica is ahead.
+        if let Some(Reading { position, time }) = &self.reading
+            && *time < sample.time
+        {
+            let ignored_log = if self.has_followed { position.own_log.as_ref() } else { None };
+            let is_ahead = position.exceeds(&sample.position, ignored_log);
+            self.has_followed = !is_ahead && position.own_log != sample.position.own_log;
             self.is_ahead = Some(is_ahead);
         }
+
         if self.pending.len() == MAX_PENDING {
             // Dropping the sample with the closest neighbours keeps the rest evenly spread.
             let gap = |at: &usize| self.pending[at + 1].time - self.pending[at - 1].time;
@@ -97,18 +111,21 @@ impl Comparison {
     }
 
     /// Judges the replica's new position by comparing it with the one before.
-    fn judge(&mut self, own: &Position, max_lag: Duration) -> Replication {
-        let before = self.own.as_ref().map(|(before, _)| before);
-        let has_lost = before.is_some_and(|before| own.lacks(before).is_some());
-        let has_gained = before.is_some_and(|before| before.lacks(own).is_some());
-        let overdue = self.pending.first().filter(|oldest| oldest.time.elapsed() >= max_lag);
-        self.missing_moves =
-            if has_lost || overdue.is_some_and(|sample| own.lacks(&sample.position).is_some()) {
-                2
-            } else {
-                self.missing_moves.saturating_sub(has_gained.into())
-            };
-        match (before.map(|before| before.replication), own.replication) {
+    fn judge(&mut self, position: &Position, max_lag: Duration) -> Replication {
+        let before = self.reading.as_ref().map(|reading| &reading.position);
+        let has_lost = before.is_some_and(|before| position.lacks(before).is_some());
+        let has_gained = before.is_some_and(|before| before.lacks(position).is_some());
+        let is_overdue = self.pending.first().is_some_and(|oldest| {
+            oldest.time.elapsed() >= max_lag && position.lacks(&oldest.position).is_some()
+        });
+
+        if has_lost || is_overdue {
+            self.missing_moves = MOVES_TO_PROVE_REPLICATION;
+        } else if has_gained {
+            self.missing_moves = self.missing_moves.saturating_sub(1);
+        }
+
+        match (before.map(|before| before.replication), position.replication) {
             (Some(Replication::Stopped(earlier)), Replication::Stopped(now))
                 if has_gained || now != earlier =>
             {
@@ -121,13 +138,48 @@ impl Comparison {
     }
 
     /// Notes the replica's position, and returns the latest pending sample that it has reached.
-    fn advance(&mut self, own: Position, max_lag: Duration) -> Option<Arc<Sample>> {
-        self.replication = self.judge(&own, max_lag);
-        let (own, _) = self.own.insert((own, Instant::now()));
-        self.is_ahead.filter(|is_ahead| !is_ahead && self.replication == Replication::Proven)?;
-        let latest =
-            self.pending.iter().rposition(|sample| own.lacks(&sample.position).is_none())?;
+    fn advance(&mut self, position: Position, max_lag: Duration) -> Option<Arc<Sample>> {
+        self.replication = self.judge(&position, max_lag);
+        let reading = self.reading.insert(Reading { position, time: Instant::now() });
+
+        let is_comparable = self.is_ahead == Some(false) && self.replication == Replication::Proven;
+        if !is_comparable {
+            return None;
+        }
+        let is_reached = |sample: &Arc<Sample>| reading.position.lacks(&sample.position).is_none();
+        let latest = self.pending.iter().rposition(is_reached)?;
         self.pending.drain(..=latest).next_back()
+    }
+
+    /// Forgets the replica's position, and whether it is ahead, after a query has failed.
+    fn forget_reading(&mut self) {
+        self.reading = None;
+        self.is_ahead = None;
+        self.has_followed = false;
+    }
+
+    /// Returns the longest wait for a new sample before the replica is asked again.
+    fn pause(&self) -> Duration {
+        let Some(oldest) = self.pending.first() else { return PROBE_TIMEOUT };
+        // A replica that has only just fallen behind is asked again soon, because reads may wait.
+        (oldest.time.elapsed() / 2).clamp(MIN_QUERY_INTERVAL, PROBE_TIMEOUT)
+    }
+
+    /// Updates the progress by which reads choose a replica. `reached` is the result of
+    /// [`Self::advance`], or the error of the query.
+    fn publish(&self, node: &Node, reached: &Result<Option<Arc<Sample>>>) {
+        let mut progress = lock(&node.progress);
+        progress.behind_since = self.pending.first().map(|oldest| oldest.time);
+        match reached {
+            Ok(Some(sample)) => progress.reached = Some(Arc::clone(sample)),
+            Ok(None) if self.replication != Replication::Restoring => {
+                // The earlier sample stays, unless the server has restarted from an earlier state.
+                if let Some(Reading { position, .. }) = &self.reading {
+                    progress.reached.take_if(|sample| position.lacks(&sample.position).is_some());
+                }
+            }
+            Ok(None) | Err(_) => progress.reached = None,
+        }
     }
 
     /// Describes why the replica doesn't reach the pending samples.
@@ -145,12 +197,26 @@ impl Comparison {
                     .into(),
             );
         }
-        let missing = self.own.as_ref()?.0.lacks(&self.pending.last()?.position)?;
+        let reading = self.reading.as_ref()?;
+        let missing = reading.position.lacks(&self.pending.last()?.position)?;
         Some(format!(
             "it has lacked {missing} for longer than DB_REPLICA_MAX_LAG; check its URL and its \
              replication"
         ))
     }
+}
+
+/// Reads the position of a replica. It first opens the replica's pool, unless that is open.
+async fn query_replica(node: &Node, open: Open) -> Result<Position> {
+    let pool = match node.pool.get() {
+        Some(pool) => pool,
+        None => {
+            let opened = open(&node.options).await?;
+            node.pool.get_or_init(|| opened)
+        }
+    };
+    let sample = node.probe.lock().await.sample(pool).await?;
+    Ok(sample.position)
 }
 
 /// Keeps the progress of a replica up to date, and logs when it goes out of use and returns.
@@ -161,57 +227,39 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
     let mut is_reported = false;
     let name = &node.name;
     loop {
-        // A replica that has only just fallen behind is asked again soon, because reads may wait.
-        let pause =
-            comparison.pending.first().map_or(PROBE_TIMEOUT, |oldest| oldest.time.elapsed() / 2);
-        if timeout(pause.clamp(MIN_QUERY_INTERVAL, PROBE_TIMEOUT), samples.changed()).await.is_ok()
+        if timeout(comparison.pause(), samples.changed()).await.is_ok()
             && let Some(sample) = samples.borrow_and_update().clone()
         {
             comparison.add_sample(sample);
         }
-        let answer = async {
-            let pool = match node.pool.get() {
-                Some(pool) => pool,
-                None => open(&node.options).await.map(|pool| node.pool.get_or_init(|| pool))?,
-            };
-            node.probe.lock().await.sample(pool).await
-        };
-        let answer = answer.await.map(|Sample { mut position, .. }| {
+
+        let reached = query_replica(&node, open).await.map(|mut position| {
             if let Some(primary) = &*samples.borrow() {
                 position.recognize(&primary.position);
             }
             comparison.advance(position, node.options.replica_max_lag)
         });
-        {
-            let mut progress = lock(&node.progress);
-            progress.behind_since = comparison.pending.first().map(|oldest| oldest.time);
-            if !matches!(answer, Ok(None)) || comparison.replication == Replication::Restoring {
-                progress.reached = answer.as_ref().ok().cloned().flatten();
-            } else if let Some((own, _)) = &comparison.own {
-                // The server may have restarted from an earlier state.
-                progress.reached.take_if(|reached| own.lacks(&reached.position).is_some());
-            }
-        }
+        comparison.publish(&node, &reached);
         signals.progress.notify_waiters();
-        let obstacle = match &answer {
+
+        let obstacle = match &reached {
             Err(error) => Some(error.to_string()),
             Ok(_) if node.lag() > node.options.replica_max_lag => comparison.obstacle(),
             Ok(_) => None,
         };
-        if let Some(obstacle) = obstacle.filter(|_| !is_reported) {
+        if !is_reported && let Some(obstacle) = obstacle {
             is_reported = true;
             doudou_text::log!(WARN, "the read replica {name} is not used: {obstacle}");
         } else if is_reported && node.is_usable() {
             is_reported = false;
             doudou_text::log!(INFO, "the read replica {name} is in use again");
         }
-        if answer.is_err() {
-            comparison.own = None;
-            comparison.is_ahead = None;
-            comparison.has_followed = false;
+
+        if reached.is_err() {
+            comparison.forget_reading();
             sleep(SAMPLE_INTERVAL).await;
         } else if comparison.is_ahead.is_none() {
-            // Only a sample that begins after the replica's answer can decide it.
+            // Only a sample that begins after the replica's answer can decide whether it is ahead.
             let answered = Instant::now();
             signals.demand.notify_one();
             let is_later = |sample: &Option<Arc<Sample>>| {

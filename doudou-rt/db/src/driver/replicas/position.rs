@@ -49,20 +49,32 @@ impl Position {
 
     /// Describes the first fact or log of `primary` that this position doesn't have in full.
     pub(crate) fn lacks<'a>(&self, primary: &'a Self) -> Option<&'a str> {
-        let contains = |own: &[RangeInclusive<u64>], range: &RangeInclusive<u64>| {
-            let candidate = own.get(own.partition_point(|own| own.end() < range.end()));
-            candidate.is_some_and(|own| own.start() <= range.start())
-        };
-        let missing = primary.logs.iter().find(|(log, ranges)| {
-            !self.logs.get(*log).is_some_and(|own| ranges.iter().all(|range| contains(own, range)))
-        });
-        missing.map(|(log, _)| &**log)
+        for (log, needed) in &primary.logs {
+            let Some(present) = self.logs.get(log) else { return Some(log.as_str()) };
+            if !needed.iter().all(|range| covers(present, range)) {
+                return Some(log.as_str());
+            }
+        }
+        None
     }
 
-    /// Returns whether this position is further than `other` in a log that both have.
+    /// Returns whether this position is further than `other` in a log that both have, apart from
+    /// the log `ignored`.
     pub(super) fn exceeds(&self, other: &Self, ignored: Option<&String>) -> bool {
-        let end = |ranges: &Vec<RangeInclusive<u64>>| ranges.last().map(|range| *range.end());
-        let mut logs = other.logs.iter().filter(|(log, _)| Some(*log) != ignored);
-        logs.any(|(log, ranges)| self.logs.get(log).and_then(end) > end(ranges))
+        let mut logs = other.logs.keys().filter(|log| Some(*log) != ignored);
+        // `None`, for a log without commits, is less than any number.
+        logs.any(|log| self.last_commit(log) > other.last_commit(log))
     }
+
+    /// Returns the number of the last commit in a log.
+    fn last_commit(&self, log: &str) -> Option<u64> {
+        let last_range = self.logs.get(log)?.last()?;
+        Some(*last_range.end())
+    }
+}
+
+/// Whether one of the ascending `ranges` includes all of `needed`.
+fn covers(ranges: &[RangeInclusive<u64>], needed: &RangeInclusive<u64>) -> bool {
+    let first_to_reach_end = ranges.partition_point(|range| range.end() < needed.end());
+    ranges.get(first_to_reach_end).is_some_and(|range| range.start() <= needed.start())
 }

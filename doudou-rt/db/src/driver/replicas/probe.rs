@@ -42,18 +42,23 @@ impl Probe {
                 Some(test) => test.await,
                 None => true,
             };
-            // A killed session retires all others, but its read needs to see that this one lives.
+            // A killed session retires all other connections. But the watchdog of its read needs to
+            // see that this one lives, so it is kept while its process list is recent.
             let is_observer =
                 self.latest.as_ref().is_some_and(|list| list.time.elapsed() < PROBE_TIMEOUT);
-            if !has_role || !(is_observer || physical.is_reusable(MIN_QUERY_INTERVAL)) {
+            let may_keep = has_role && (is_observer || physical.is_reusable(MIN_QUERY_INTERVAL));
+            if !may_keep {
                 physical.close().await;
             } else if let Ok(sample) = self.ask(physical).await {
                 return Ok(sample);
             }
         }
-        self.ask(pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await?).await
+
+        let physical = pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await?;
+        self.ask(physical).await
     }
 
+    /// Reads the position through a connection, and keeps that connection if it succeeds.
     async fn ask(&mut self, mut physical: Box<dyn PhysicalConnection>) -> Result<Sample> {
         let time = Instant::now();
         let late = |_| Error::Connection(format!("no answer within {PROBE_TIMEOUT:?}"));
@@ -69,18 +74,20 @@ impl Probe {
         pool: &Pool,
         max_age: Duration,
     ) -> Option<Arc<ProcessList>> {
-        if self.latest.as_ref().is_none_or(|list| list.time.elapsed() >= max_age) {
-            let mut physical = match self.physical.take() {
-                Some(physical) => physical,
-                None => pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await.ok()?,
-            };
-            let sessions = match timeout(PROBE_TIMEOUT, physical.activity()).await.ok()? {
-                Err(failure) if failure.damage == Damage::Connection => return None,
-                answer => answer.ok(),
-            };
-            let observer = self.physical.insert(physical).tenure()?.session;
-            self.latest = Some(Arc::new(ProcessList { time: Instant::now(), observer, sessions }));
+        if self.latest.as_ref().is_some_and(|list| list.time.elapsed() < max_age) {
+            return self.latest.clone();
         }
+
+        let mut physical = match self.physical.take() {
+            Some(physical) => physical,
+            None => pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await.ok()?,
+        };
+        let sessions = match timeout(PROBE_TIMEOUT, physical.activity()).await.ok()? {
+            Err(failure) if failure.damage == Damage::Connection => return None,
+            answer => answer.ok(),
+        };
+        let observer = self.physical.insert(physical).tenure()?.session;
+        self.latest = Some(Arc::new(ProcessList { time: Instant::now(), observer, sessions }));
         self.latest.clone()
     }
 }

@@ -78,11 +78,13 @@ impl Choice<'_> {
         let probe = Arc::clone(&self.node.probe);
         let pause = TICK_INTERVAL.min(limit / 3);
         let mut watchdog = Watchdog { choice: self, session, probe, pause, last_work: None };
+
         let ended = tokio::select! {
             biased;
             result = read => Ok(result),
             cause = watchdog.until_stalled() => Err(cause),
         };
+
         let has_begun = watchdog.last_work.is_some() || self.is_underway.load(Ordering::Relaxed);
         let cause = match ended {
             Ok(Err(Error::Timeout)) if !has_begun && start.elapsed() >= limit => {
@@ -90,7 +92,9 @@ impl Choice<'_> {
             }
             Ok(Err(lost @ Error::Connection(_))) => {
                 return tokio::select! {
-                    killed = watchdog.was_killed() => Err(if killed == Some(true) { Error::Timeout } else { lost }),
+                    was_killed = watchdog.was_killed() => {
+                        Err(if was_killed { Error::Timeout } else { lost })
+                    }
                     () = self.wait(CONNECTION_TICKS) => Ok(None),
                 };
             }
@@ -102,11 +106,22 @@ impl Choice<'_> {
     }
 }
 
+/// The state of a read, as a process list shows it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReadState {
+    Working,
+    /// It waits for a lock.
+    Blocked,
+    NotRunning,
+}
+
+/// Looks for signs of work on one read.
 struct Watchdog<'a> {
     choice: &'a Choice<'a>,
     /// `None` behind a pooler, where any session of the account may be that of the read.
     session: Option<SessionId>,
     probe: Arc<Mutex<Probe>>,
+    /// The time before each look at the process list.
     pause: Duration,
     /// The latest list that has shown work on the read.
     last_work: Option<Arc<ProcessList>>,
@@ -132,31 +147,43 @@ impl Watchdog<'_> {
         let mut was_blocked = false;
         loop {
             let Some(list) = self.look().await else { continue };
-            match self.is_blocked(&list) {
-                Some(false) => {
+            match self.read_state(&list) {
+                ReadState::Working => {
                     self.last_work = Some(list);
                     return true;
                 }
-                Some(true) if was_blocked => return false,
-                state => was_blocked = state.is_some(),
+                ReadState::Blocked if was_blocked => return false,
+                ReadState::Blocked => was_blocked = true,
+                ReadState::NotRunning => was_blocked = false,
             }
         }
     }
 
-    /// Returns whether the read waits for a lock, or `None` if it isn't running.
-    fn is_blocked(&self, list: &ProcessList) -> Option<bool> {
-        let Some(sessions) = &list.sessions else { return Some(false) };
-        let own =
-            sessions.iter().filter(|session| self.session.is_none_or(|own| own.id == session.id));
-        own.map(|session| session.is_blocked).max()
+    /// Finds the read in a process list. If the server refuses to list its sessions, the read
+    /// counts as working. Behind a pooler, it counts as blocked if any session is.
+    fn read_state(&self, list: &ProcessList) -> ReadState {
+        let Some(activities) = &list.sessions else { return ReadState::Working };
+        let mut state = ReadState::NotRunning;
+        for activity in activities {
+            if self.session.is_some_and(|session| session.id != activity.id) {
+                continue;
+            }
+            if activity.is_blocked {
+                return ReadState::Blocked;
+            }
+            state = ReadState::Working;
+        }
+        state
     }
 
-    /// Returns whether the server has ended only the read's session, as `KILL` does. A shutdown or
-    /// a network failure ends that of the observer too.
-    async fn was_killed(&mut self) -> Option<bool> {
-        let observer = self.last_work.as_ref()?.observer?;
-        let list = self.look().await?;
-        Some(list.observer? == observer && self.is_blocked(&list).is_none())
+    /// Returns whether the server is seen to have ended only the read's session, as `KILL` does. A
+    /// shutdown or a network failure ends that of the observer too.
+    async fn was_killed(&mut self) -> bool {
+        let Some(observer) = self.last_work.as_ref().and_then(|list| list.observer) else {
+            return false;
+        };
+        let Some(list) = self.look().await else { return false };
+        list.observer == Some(observer) && self.read_state(&list) == ReadState::NotRunning
     }
 
     /// Returns the process list of the read's server, after a pause.
@@ -169,11 +196,11 @@ impl Watchdog<'_> {
             // In a task, the probe keeps its connection if the read ends meanwhile.
             let list =
                 tokio::spawn(async move { probe.list(&pool, max_age).await }).await.ok()??;
-            if self
-                .session
-                .zip(list.observer)
-                .is_none_or(|(own, observer)| own.server == observer.server)
-            {
+            let is_other_server = match (self.session, list.observer) {
+                (Some(session), Some(observer)) => session.server != observer.server,
+                _ => false,
+            };
+            if !is_other_server {
                 return Some(list);
             }
             // The address is a load balancer, so another login may reach the right server.

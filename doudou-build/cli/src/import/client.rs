@@ -10,7 +10,7 @@ use heck::ToKebabCase;
 use quote::quote;
 
 use super::document::{self, text};
-use super::model::Target;
+use super::model::{Api, Target};
 use super::modules::Modules;
 use super::report::{REPORT, report};
 use super::write::Writer;
@@ -39,6 +39,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
             "only doudou writes that; `--infer` finds the envelope of a Spring or Go service",
         ));
     }
+
     let document = &loaded.document;
     let name = match &arguments.name {
         Some(name) => checked_name(name)?,
@@ -46,12 +47,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     };
     let package = format!("{name}-client");
     let folder = files::absolute(arguments.out.as_deref().unwrap_or(package.as_ref()))?;
-    let is_own = |file: &str| {
-        let path = folder.join(file);
-        path.exists() && !fs::read_to_string(path).is_ok_and(|text| text.contains(MARKER))
-    };
-    let is_other_crate = is_own("Cargo.toml") && !folder.join("src/lib.rs").exists();
-    if is_other_crate || ["src/lib.rs", "src/types.rs", REPORT].into_iter().any(is_own) {
+    if has_other_crate(&folder) {
         return Err(failure!("{} contains another crate", files::shown(&folder))
             .help("choose another folder with --out"));
     }
@@ -63,42 +59,69 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     let (api, mut code) =
         super::import(&loaded, &name, Target::Client, builder, &Taken::default())?;
     code.types = Writer::tolerant(&api).types().text;
-    let modules = Modules::of(&api);
     let url = document::server_url(document);
-    let mut library = library(&api.name, &url, &code.product)?;
-    let mut sources = Vec::new();
-    for (path, text) in Writer::tolerant(&api).type_files(&modules) {
-        let mut types = syn::parse_file(&text).context("can't parse the types")?;
-        types.items = types.items.iter().map(doudou_link::tooling::for_client).collect();
-        if path == "src/types.rs" {
-            client_forms::group(&api, &mut library, &mut types);
-        }
-        sources.push((path, types));
-    }
-    sources.extend(client_methods::finish(&api, &modules, &mut library));
-    sources.push(("src/lib.rs".to_owned(), library));
-    if let Some((path, _)) = sources.iter().find(|(path, _)| is_own(path)) {
+    let sources = source_files(&api, &url, &code.product)?;
+    if let Some((path, _)) = sources.iter().find(|(path, _)| is_handwritten(&folder, path)) {
         return Err(failure!(
             "{} is your own file, and the client needs its name",
             files::shown(&folder.join(path))
         )
         .help("move it, or choose another folder with --out"));
     }
+
     let mut products: Vec<(PathBuf, String)> =
         sources.iter().map(|(path, file)| (path.into(), formatted(file))).collect();
     products.push((REPORT.into(), format!("<!-- {MARKER} -->\n{}", report(&api, None))));
-    if !is_own("Cargo.toml") {
+    if !is_handwritten(&folder, "Cargo.toml") {
         let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
         let dependencies = super::dependencies(&code, vec![runtime]);
         let values = [("marker", MARKER), ("package", &package), ("dependencies", &dependencies)];
         products.push(("Cargo.toml".into(), fill(template!("document/client.toml.in"), &values)));
     }
-    products.iter().try_for_each(|(path, text)| files::write(&folder.join(path), text))?;
+
+    for (path, text) in &products {
+        files::write(&folder.join(path), text)?;
+    }
     remove_outdated(&folder, &products)?;
-    workspace.map(|membership| membership.manifest.save()).transpose()?;
+    if let Some(membership) = workspace {
+        membership.manifest.save()?;
+    }
     print_usage(&folder, &format!("{}::{}Client", package.replace('-', "_"), api.name), &url);
     source.warn();
     Ok(Outcome::Done)
+}
+
+/// Whether a file in `folder` exists and lacks the [`MARKER`], so that it must not be overwritten.
+fn is_handwritten(folder: &Path, file: &str) -> bool {
+    let path = folder.join(file);
+    path.exists() && !fs::read_to_string(path).is_ok_and(|text| text.contains(MARKER))
+}
+
+/// Whether a folder has a crate that isn't a generated client. A client's manifest may be
+/// handwritten.
+fn has_other_crate(folder: &Path) -> bool {
+    if is_handwritten(folder, "Cargo.toml") && !folder.join("src/lib.rs").exists() {
+        return true;
+    }
+    ["src/lib.rs", "src/types.rs", REPORT].into_iter().any(|file| is_handwritten(folder, file))
+}
+
+/// Returns the crate's Rust files by their paths. `client` is the code from the generator.
+fn source_files(api: &Api, url: &str, client: &str) -> Result<Vec<(String, syn::File)>> {
+    let modules = Modules::of(api);
+    let mut library = library(&api.name, url, client)?;
+    let mut sources = Vec::new();
+    for (path, text) in Writer::tolerant(api).type_files(&modules) {
+        let mut types = syn::parse_file(&text).context("can't parse the types")?;
+        types.items = types.items.iter().map(doudou_link::tooling::for_client).collect();
+        if path == "src/types.rs" {
+            client_forms::group(api, &mut library, &mut types);
+        }
+        sources.push((path, types));
+    }
+    sources.extend(client_methods::finish(api, &modules, &mut library));
+    sources.push(("src/lib.rs".to_owned(), library));
+    Ok(sources)
 }
 
 /// Removes the modules that an earlier run wrote and this one didn't.
@@ -110,7 +133,7 @@ fn remove_outdated(folder: &Path, products: &[(PathBuf, String)]) -> Result<()> 
         let is_generated = files::has_extension(&path, &["rs"])
             && fs::read_to_string(&path)
                 .is_ok_and(|text| text.starts_with(&format!("// {MARKER}")));
-        if is_generated && products.iter().all(|product| folder.join(&product.0) != path) {
+        if is_generated && products.iter().all(|(written, _)| folder.join(written) != path) {
             fs::remove_file(&path).context(format!("can't remove {}", files::shown(&path)))?;
         }
     }
@@ -157,12 +180,14 @@ fn library(name: &str, url: &str, client: &str) -> Result<syn::File> {
     let client = client.replace(".may_be(", ".fits(");
     let client = syn::parse_file(&client).context("can't parse the generated client")?.items;
     let title = format!(" Calls the API through [`{name}Client`].");
-    let base_url = url.contains("://").then(|| {
+    let base_url = if url.contains("://") {
         quote! {
             /// The URL of the first server in the document.
             pub const BASE_URL: &str = #url;
         }
-    });
+    } else {
+        quote! {}
+    };
     let library = syn::parse2(quote! {
         #![doc = #title]
         #![allow(dead_code, deprecated, unreachable_patterns, clippy::all, rustdoc::all)]

@@ -11,6 +11,7 @@ use super::model::{Api, Field, GROUP_FROM, Method, Place};
 use super::names::pascal;
 use super::write::Writer;
 
+/// Rewrites the methods in `library` that have a large form, and adds their structs to `types`.
 pub(super) fn group(api: &Api, library: &mut syn::File, types: &mut syn::File) {
     let writer = Writer::new(api);
     let mut taken: BTreeSet<_> = api.types.iter().map(|ty| ty.name.clone()).collect();
@@ -55,21 +56,43 @@ fn rewrite(
     let mut members = Vec::<syn::Field>::new();
     let mut names = Vec::new();
     let mut others = Vec::new();
-    // The generator keeps the order of the parameters, but may change their names.
+    // The generator keeps the order of the parameters, but may change their names. The first input
+    // is `self`, which has no parameter.
     let parameters = [None].into_iter().chain(method.parameters.iter().map(Some));
     for (input, parameter) in std::mem::take(&mut function.sig.inputs).into_iter().zip(parameters) {
-        match (&input, parameter.filter(|parameter| is_grouped(method, parameter))) {
-            (FnArg::Typed(syn::PatType { pat, ty, .. }), Some(field))
-                if let Pat::Ident(pat) = &**pat =>
-            {
-                let ident = &pat.ident;
-                let docs = writer.parameter_docs(field);
-                members.push(parse_quote!(#(#[doc = #docs])* pub #ident: #ty));
-                names.push(ident.clone());
-            }
-            _ => others.push(input),
+        if let Some(field) = parameter
+            && is_grouped(method, field)
+            && let FnArg::Typed(syn::PatType { pat, ty, .. }) = &input
+            && let Pat::Ident(pat) = &**pat
+        {
+            let ident = &pat.ident;
+            let docs = writer.parameter_docs(field);
+            members.push(parse_quote!(#(#[doc = #docs])* pub #ident: #ty));
+            names.push(ident.clone());
+        } else {
+            others.push(input);
         }
     }
+
+    // The struct is taken apart into variables with the names of the former parameters, so the
+    // generated body works as before.
+    let ty = format_ident!("{name}");
+    let variable = format_ident!("{}", form_parameter_name(method));
+    others.push(parse_quote!(#variable: crate::types::#ty));
+    function.sig.inputs.extend(others);
+    let destructuring = parse_quote!(let crate::types::#ty { #(#names),* } = #variable;);
+    function.block.stmts.insert(0, destructuring);
+
+    let mut derives = vec![format_ident!("Debug")];
+    if fields.iter().all(|field| writer.has_default(field, None)) {
+        derives.push(format_ident!("Default"));
+    }
+    let docs = format!(" The form of `{}`.", method.origin);
+    parse_quote!(#[doc = #docs] #[derive(#(#derives),*)] pub struct #ty { #(#members),* })
+}
+
+/// Returns a name for the form that none of the method's remaining parameters has.
+fn form_parameter_name(method: &Method) -> String {
     let mut variable = "form".to_owned();
     while method
         .parameters
@@ -78,19 +101,5 @@ fn rewrite(
     {
         variable.push('_');
     }
-    let ty = format_ident!("{name}");
-    let variable = format_ident!("{variable}");
-    others.push(parse_quote!(#variable: crate::types::#ty));
-    function.sig.inputs.extend(others);
-    function
-        .block
-        .stmts
-        .insert(0, parse_quote!(let crate::types::#ty { #(#names),* } = #variable;));
-    let default = fields
-        .iter()
-        .all(|field| writer.has_default(field, None))
-        .then(|| format_ident!("Default"));
-    let default = default.iter();
-    let docs = format!(" The form of `{}`.", method.origin);
-    parse_quote!(#[doc = #docs] #[derive(Debug #(, #default)*)] pub struct #ty { #(#members),* })
+    variable
 }

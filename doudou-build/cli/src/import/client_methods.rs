@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quote::format_ident;
 use syn::{ImplItem, Item, Stmt, parse_quote};
 
-use super::model::{Api, Type};
+use super::model::{Api, Method, Type};
 use super::modules::Modules;
 
 /// Returns the files of the modules by their paths.
@@ -18,36 +18,48 @@ pub(super) fn finish(
     for item in &mut library.items {
         let Item::Impl(block @ syn::ItemImpl { trait_: None, .. }) = item else { continue };
         for mut item in std::mem::take(&mut block.items) {
-            let mut module = None;
-            if let ImplItem::Fn(function) = &mut item
-                && let Some(index) =
-                    api.methods.iter().position(|method| function.sig.ident == method.name)
-                && let Some(Stmt::Expr(call, None)) = function.block.stmts.last_mut()
-            {
-                *call = parse_quote!(#call.keep_response());
-                let result = api.methods[index].output.as_ref().and_then(Type::declared);
-                let mut variants = result.iter().flat_map(|id| &api.types[*id].variants);
-                if variants.any(|variant| variant.name == "Undocumented") {
-                    *call = parse_quote!(#call.ok_or_created());
-                }
-                module = modules.find(index);
+            let module = finish_method(api, &mut item).and_then(|index| modules.find(index));
+            match module {
+                Some(module) => moved.entry(module).or_default().push(item),
+                None => block.items.push(item),
             }
-            module.map_or(&mut block.items, |module| moved.entry(module).or_default()).push(item);
         }
     }
     if !moved.is_empty() {
         let names = moved.keys().map(|name| format_ident!("{name}"));
         library.items.push(parse_quote!(mod operations { #(mod #names;)* }));
     }
+
     let client = format_ident!("{}Client", api.name);
-    let file = |(module, methods): (&str, Vec<ImplItem>)| {
+    let mut files = Vec::new();
+    for (module, methods) in moved {
         let title = format!(" The operations of `{module}`.");
-        let file = parse_quote! {
+        let file: syn::File = parse_quote! {
             use crate::*;
             #[doc = #title]
             impl #client { #(#methods)* }
         };
-        (format!("src/operations/{module}.rs"), file)
-    };
-    moved.into_iter().map(file).collect()
+        files.push((format!("src/operations/{module}.rs"), file));
+    }
+    files
+}
+
+/// Adds options to the call that a method returns, and returns the method's index in the API.
+/// Returns `None` for an item that isn't the method of an operation.
+fn finish_method(api: &Api, item: &mut ImplItem) -> Option<usize> {
+    let ImplItem::Fn(function) = item else { return None };
+    let index = api.methods.iter().position(|method| function.sig.ident == method.name)?;
+    let Some(Stmt::Expr(call, None)) = function.block.stmts.last_mut() else { return None };
+
+    *call = parse_quote!(#call.keep_response());
+    if has_undocumented_success(api, &api.methods[index]) {
+        *call = parse_quote!(#call.ok_or_created());
+    }
+    Some(index)
+}
+
+/// Whether a method's result has the variant for the successes that the document doesn't list.
+fn has_undocumented_success(api: &Api, method: &Method) -> bool {
+    let Some(id) = method.output.as_ref().and_then(Type::declared) else { return false };
+    api.types[id].variants.iter().any(|variant| variant.name == "Undocumented")
 }

@@ -48,52 +48,65 @@ pub(super) fn load(path: &Path, notes: &mut Notes) -> Result<Value> {
         return Err(failure!("doudou doesn't download documents")
             .help("save the document, and name its file; `-` stands for the standard input"));
     }
+
     let is_piped = path == Path::new("-");
     let mut bytes = Vec::new();
     let name = if is_piped { "the standard input".to_owned() } else { files::shown(path) };
     let action = format!("can't read {name}");
     if is_piped {
-        io::stdin().read_to_end(&mut bytes)
+        io::stdin().read_to_end(&mut bytes).context(&action)?;
     } else {
-        fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes))
+        fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)).context(&action)?;
     }
-    .context(&action)?;
+
     let parsed = read_value(&bytes);
-    if !parsed
-        .as_ref()
-        .is_ok_and(|document| document.get("openapi").or(document.get("swagger")).is_some())
-    {
+    let is_openapi = parsed.as_ref().is_ok_and(|document| {
+        document.get("openapi").is_some() || document.get("swagger").is_some()
+    });
+    if !is_openapi {
         let start = String::from_utf8_lossy(&bytes[..bytes.len().min(4096)]).to_lowercase();
-        let is_damaged = parsed.is_err()
-            && ["openapi:", "swagger:", "\"openapi\":", "\"swagger\":"]
-                .iter()
-                .any(|key| start.contains(key))
-            && !start.contains("<html");
-        if let Some((_, format, help)) =
-            OTHER_FORMATS.iter().find(|format| start.contains(format.0) && !is_damaged)
+        // A damaged document gets the parser's error, even if it mentions another format.
+        let is_damaged = parsed.is_err() && looks_like_openapi(&start);
+        if !is_damaged
+            && let Some((_, format, help)) =
+                OTHER_FORMATS.iter().find(|(marker, ..)| start.contains(*marker))
         {
             return Err(failure!("{name} is {format}, not an OpenAPI document").help(*help));
         }
     }
     let mut document = parsed.context(&action)?;
     note_repeated_keys(&doudou_text::encoding::decode(&bytes).unwrap_or_default(), notes);
-    // A pipe has no folder, so its references start in the current one.
+
     let current =
         env::current_dir().and_then(fs::canonicalize).context("can't read the current folder")?;
-    let main = path.canonicalize().ok().filter(|path| !is_piped && path.is_file());
+    let main = match path.canonicalize() {
+        Ok(file) if !is_piped && file.is_file() => file,
+        // A pipe has no folder, so its references start in the current one.
+        _ => current.join("-"),
+    };
     if document.is_object() {
-        Bundle::new(main.unwrap_or_else(|| current.join("-")), &current).include(&mut document);
+        Bundle::new(main, &current).include(&mut document);
     }
     to_openapi(document).context(&action)
 }
 
+/// Whether the start of a file, in lower case, has the version key of an OpenAPI document.
+fn looks_like_openapi(start: &str) -> bool {
+    let keys = ["openapi:", "swagger:", "\"openapi\":", "\"swagger\":"];
+    keys.iter().any(|key| start.contains(key)) && !start.contains("<html")
+}
+
+/// Copies the files that a document refers to into that document.
 struct Bundle {
     main: PathBuf,
     /// The folder whose files may be read. A third party's document must not copy arbitrary files
     /// into the project.
     root: PathBuf,
+    /// The relative paths of the files that are included or pending.
     seen: BTreeSet<String>,
+    /// The files that are still to be read, each with its relative path.
     pending: Vec<(String, PathBuf)>,
+    /// The value for [`UNREAD`].
     unread: serde_json::Map<String, Value>,
 }
 
@@ -102,6 +115,8 @@ impl Bundle {
         let home = env::home_dir().and_then(|home| home.canonicalize().ok()).unwrap_or_default();
         let folder = main.parent().unwrap_or(&main);
         let repository = folder.ancestors().find(|ancestor| ancestor.join(".git").exists());
+        // The root widens from the document's folder to the current one or the repository, but
+        // never to the file system's root or to a folder that contains the home folder.
         let wider = [Some(current), repository].into_iter().flatten();
         let wider = wider.filter(|candidate| {
             folder.starts_with(candidate)
@@ -118,6 +133,7 @@ impl Bundle {
         }
     }
 
+    /// Adds the referenced files to the main document, and makes all references point into it.
     fn include(mut self, document: &mut Value) {
         self.rewrite(document, &self.main.clone());
         let mut included = document[FILES].as_object().cloned().unwrap_or_default();
@@ -151,14 +167,13 @@ impl Bundle {
                 Err(reason) => _ = self.unread.insert(file_of(reference), reason.into()),
             }
         }
-        let mapping = value
-            .get_mut("discriminator")
-            .and_then(|discriminator| discriminator.get_mut("mapping"));
-        for (_, mapped) in mapping.and_then(Value::as_object_mut).into_iter().flatten() {
-            if let Some(target) =
-                mapped.as_str().and_then(|reference| self.target(reference, file).ok())
-            {
-                *mapped = target.into();
+        if let Some(discriminator) = value.get_mut("discriminator") {
+            for (_, mapped) in members_mut(discriminator, "mapping") {
+                if let Some(reference) = mapped.as_str()
+                    && let Ok(target) = self.target(reference, file)
+                {
+                    *mapped = target.into();
+                }
             }
         }
         match value {
@@ -198,6 +213,7 @@ impl Bundle {
         {
             return Err("names a hidden file, or one that doesn't end in .json, .yaml or .yml");
         }
+        // The name becomes one segment of a JSON pointer, inside a URL's fragment.
         let escaped = name.replace('%', "%25").replace('~', "~0").replace('/', "~1");
         if self.seen.insert(name.clone()) {
             self.pending.push((name, file));
@@ -233,10 +249,10 @@ pub(super) fn resolve<'a>(document: &'a Value, mut value: &'a Value) -> Result<&
 
 /// Returns the note for a reference that can't be followed.
 pub(super) fn unresolved(document: &Value, reference: &str) -> String {
-    let reason = match document[UNREAD][file_of(reference)].as_str() {
-        _ if find(document, reference).is_some() => "is circular",
-        Some(reason) => reason,
-        None => "has no target",
+    let reason = if find(document, reference).is_some() {
+        "is circular"
+    } else {
+        document[UNREAD][file_of(reference)].as_str().unwrap_or("has no target")
     };
     let written = match reference.strip_prefix(&format!("#/{FILES}/")) {
         Some(rest) => rest.replacen('/', "#/", 1).replace("~1", "/"),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::document::{items, members, members_mut, text};
 use super::model::{ALSO_IN_QUERY, FORM, Notes, Target};
-use super::schemas::{is_bare_object, references, with_parts};
+use super::schemas::{is_bare_object, references, remove, with_parts};
 use super::spring;
 
 const ANY_VALUE: &str = "any JSON value instead of an object without properties, which is how Go's \
@@ -32,107 +32,135 @@ pub(super) enum Author {
 }
 
 impl Author {
-    /// No program names itself, so their fixed parts must identify them.
+    /// Identifies the program by the fixed parts of its documents, because none names itself.
     pub(super) fn of(document: &Value) -> Self {
-        let info = &document["info"];
-        let date = text(&info["version"]).strip_prefix('v').filter(|date| date.len() == 8);
-        let names: Vec<_> =
-            members(&document["components"]["schemas"]).map(|member| member.0).collect();
-        let is_qualified =
-            |name: &&&String| name.starts_with(char::is_lowercase) && name.contains('.');
-        let has_go_names = names.iter().filter(is_qualified).count() * 2 > names.len();
-        // swag writes `contact` even if it is empty.
-        let has_swags_info = info["contact"].is_object() && has_go_names
-            || info["contact"] == json!({}) && names.is_empty();
         match text(&document["openapi"]) {
-            "3.0.2" if date.is_some_and(|date| date.parse::<u32>().is_ok()) => Self::GoDoudou,
-            version if version.starts_with("3.0") && has_swags_info => Self::Swag,
+            "3.0.2" if has_date_as_version(document) => Self::GoDoudou,
+            version if version.starts_with("3.0") && looks_like_swag(document) => Self::Swag,
             _ if spring::has_written(document) => Self::Spring,
             _ => Self::Other,
         }
     }
 }
 
+/// Whether the API's version is a date, such as `v20240131`.
+fn has_date_as_version(document: &Value) -> bool {
+    let Some(date) = text(&document["info"]["version"]).strip_prefix('v') else { return false };
+    date.len() == 8 && date.parse::<u32>().is_ok()
+}
+
+/// Whether a document has the `contact` that swag writes even if it is empty, and most of its
+/// schemas have Go names such as `model.User`.
+fn looks_like_swag(document: &Value) -> bool {
+    let contact = &document["info"]["contact"];
+    let names: Vec<_> = members(&document["components"]["schemas"]).map(|(name, _)| name).collect();
+    if names.is_empty() {
+        return *contact == json!({});
+    }
+    let go_names =
+        names.iter().filter(|name| name.starts_with(char::is_lowercase) && name.contains('.'));
+    contact.is_object() && go_names.count() * 2 > names.len()
+}
+
 /// Corrects a document of a Go program, and adds notes for that and for the conversion from Swagger 2.
 pub(super) fn correct(document: &mut Value, author: Author, target: Target, notes: &mut Notes) {
-    let is_service = target == Target::Service;
+    // The names of the schemas that the operations refer to, and of those that callers send.
     let mut used = Vec::new();
     let mut sent = Vec::new();
     for (path, item) in members_mut(document, "paths") {
         for (verb, operation) in item.as_object_mut().into_iter().flatten() {
             let origin = format!("{} {path}", verb.to_uppercase());
-            let converted =
-                operation.as_object_mut().and_then(|operation| operation.remove(CORRECTIONS));
-            items(&converted.unwrap_or_default())
-                .iter()
-                .for_each(|correction| notes.add(&origin, text(correction)));
-            if matches!(author, Author::Spring | Author::Other) || !operation.is_object() {
+            let Some(keywords) = operation.as_object_mut() else { continue };
+            let conversion_notes = keywords.remove(CORRECTIONS).unwrap_or_default();
+            for note in items(&conversion_notes) {
+                notes.add(&origin, text(note));
+            }
+            if matches!(author, Author::Spring | Author::Other) {
                 continue;
             }
+
             references(operation, &mut used);
             references(&operation["parameters"], &mut sent);
-            let body = operation.get_mut("requestBody");
-            for (name, media) in body.into_iter().flat_map(|body| members_mut(body, "content")) {
-                let Some(schema) = media.get_mut("schema") else { continue };
-                if name.contains("json") {
-                    references(schema, &mut sent);
-                    free_objects(schema, &origin, notes);
-                    let kind = text(&schema["type"]);
-                    if author == Author::Swag && !["", "array", "object"].contains(&kind) {
-                        notes.add(&origin, WHOLE_BODY);
-                    }
-                } else if name == FORM && author == Author::GoDoudou {
-                    media[ALSO_IN_QUERY] = true.into();
-                }
+            correct_request_body(operation, author, &origin, &mut sent, notes);
+            correct_responses(operation, &origin, notes);
+        }
+    }
+
+    let used = with_parts(document, &used);
+    let sent = with_parts(document, &sent);
+    let is_go_doudou_service = author == Author::GoDoudou && target == Target::Service;
+    if let Some(components) = document.get_mut("components") {
+        for (name, schema) in members_mut(components, "schemas") {
+            // A named object without properties is an empty struct, so only its parts change.
+            if used.contains(name) {
+                free_parts(schema, name, notes);
             }
-            let responses = members_mut(operation, "responses");
-            for (_, media) in responses.flat_map(|(_, response)| members_mut(response, "content")) {
-                media
-                    .get_mut("schema")
-                    .into_iter()
-                    .for_each(|schema| free_objects(schema, &origin, notes));
+            if is_go_doudou_service && sent.contains(name) {
+                allow_omissions(schema, name, notes);
             }
         }
     }
-    let [used, sent] = [used, sent].map(|roots| with_parts(document, &roots));
-    let components = document.get_mut("components");
-    for (name, schema) in
-        components.into_iter().flat_map(|components| members_mut(components, "schemas"))
-    {
-        // A named object without properties is an empty struct.
-        if used.contains(name) {
-            free_parts(schema, name, notes);
-        }
-        if author == Author::GoDoudou && is_service && sent.contains(name) {
-            allow_omissions(schema, name, notes);
-        }
-    }
-    if author == Author::GoDoudou && is_service {
+    if is_go_doudou_service {
         notes.add("all operations", WIDE_INTEGERS);
+    }
+}
+
+/// Corrects an operation's request body. Adds the names of the schemas in a JSON body to `sent`.
+fn correct_request_body(
+    operation: &mut Value,
+    author: Author,
+    origin: &str,
+    sent: &mut Vec<String>,
+    notes: &mut Notes,
+) {
+    let Some(body) = operation.get_mut("requestBody") else { return };
+    for (media_type, media) in members_mut(body, "content") {
+        let Some(schema) = media.get_mut("schema") else { continue };
+        if media_type.contains("json") {
+            references(schema, sent);
+            free_objects(schema, origin, notes);
+            let is_scalar = !["", "array", "object"].contains(&text(&schema["type"]));
+            if author == Author::Swag && is_scalar {
+                notes.add(origin, WHOLE_BODY);
+            }
+        } else if media_type == FORM && author == Author::GoDoudou {
+            media[ALSO_IN_QUERY] = true.into();
+        }
+    }
+}
+
+fn correct_responses(operation: &mut Value, origin: &str, notes: &mut Notes) {
+    for (_, response) in members_mut(operation, "responses") {
+        for (_, media) in members_mut(response, "content") {
+            if let Some(schema) = media.get_mut("schema") {
+                free_objects(schema, origin, notes);
+            }
+        }
     }
 }
 
 /// Lets a schema and its parts be any value where they are an object without further keywords.
 fn free_objects(schema: &mut Value, origin: &str, notes: &mut Notes) {
     if is_bare_object(schema) {
-        schema.as_object_mut().map(|keywords| keywords.remove("type"));
+        remove(schema, "type");
         notes.add(origin, ANY_VALUE);
     }
     free_parts(schema, origin, notes);
 }
 
+/// Applies [`free_objects`] to the parts of a schema, but not to the schema itself.
 fn free_parts(schema: &mut Value, origin: &str, notes: &mut Notes) {
     for (name, property) in members_mut(schema, "properties") {
         free_objects(property, &format!("{origin} > {name}"), notes);
     }
     for keyword in ["items", "additionalProperties"] {
-        schema
-            .get_mut(keyword)
-            .into_iter()
-            .for_each(|subschema| free_objects(subschema, origin, notes));
+        if let Some(subschema) = schema.get_mut(keyword) {
+            free_objects(subschema, origin, notes);
+        }
     }
-    let parts = schema.get_mut("allOf").and_then(Value::as_array_mut).into_iter().flatten();
-    parts.for_each(|part| free_parts(part, origin, notes));
+    for part in schema.get_mut("allOf").and_then(Value::as_array_mut).into_iter().flatten() {
+        free_parts(part, origin, notes);
+    }
 }
 
 /// Makes the required properties optional. Those of a simple type get Go's zero value as a default.
@@ -146,8 +174,10 @@ fn allow_omissions(schema: &mut Value, origin: &str, notes: &mut Notes) {
             continue;
         }
         notes.add(&origin, OMITTED);
+        if property.get("default").is_some() || property.get("enum").is_some() {
+            continue;
+        }
         let zero = match text(&property["type"]) {
-            _ if property.get("default").or(property.get("enum")).is_some() => continue,
             "boolean" => json!(false),
             "integer" | "number" => json!(0),
             "string" if property.get("format").is_none() => json!(""),

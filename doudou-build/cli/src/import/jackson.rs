@@ -45,7 +45,8 @@ pub(super) fn apply(
         // The trait declares the type of an envelope's code.
         if let Some(Envelope { keys, .. }) = envelope
             && schema["properties"].get(&keys.data).is_some()
-            && let Some(code) = schema.get_mut("properties").and_then(|all| all.get_mut(&keys.code))
+            && let Some(properties) = schema.get_mut("properties")
+            && let Some(code) = properties.get_mut(&keys.code)
         {
             remove(code, "format");
         }
@@ -102,12 +103,16 @@ pub(super) fn metadata(settings: &[Jackson]) -> String {
 
 /// Returns the settings that [`metadata`] has kept in a package.
 pub(super) fn remembered(folder: &Path) -> Result<Vec<Jackson>> {
-    let own = package_settings(folder).into_iter().filter(|(key, _)| key == IMPORT_JACKSON);
-    let parse = |(key, name): (String, String)| {
-        Jackson::from_str(&name, false).map_err(|_| {
-            failure!("`{key}` in Cargo.toml has `{name}`")
-                .help("`doudou new --help` lists the values of --jackson")
-        })
-    };
-    own.map(parse).collect()
+    let mut settings = Vec::new();
+    for (key, name) in package_settings(folder) {
+        if key != IMPORT_JACKSON {
+            continue;
+        }
+        let Ok(setting) = Jackson::from_str(&name, false) else {
+            return Err(failure!("`{key}` in Cargo.toml has `{name}`")
+                .help("`doudou new --help` lists the values of --jackson"));
+        };
+        settings.push(setting);
+    }
+    Ok(settings)
 }

@@ -162,7 +162,7 @@ impl<'a> Options<'a> {
     }
 }
 
-/// A corrected document.
+/// A corrected document, with the notes on its corrections.
 struct Loaded {
     document: Value,
     corrections: Notes,
@@ -173,13 +173,15 @@ struct Loaded {
 fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     let mut notes = Notes::default();
     let mut document = document::load(path, &mut notes)?;
-    // Each part of an API gets the same treatment, so these look at all of it.
+
+    // These are detected before `--only` applies, so that each part of an API is treated alike.
     let author = Author::of(&document);
     let mut envelope = read::recognise(&document, author);
     let is_springfox = springfox::has_written(&document);
     if let Some(header) = options.token_header {
         token_header::apply(&mut document, header)?;
     }
+
     let mut is_spring = author == Author::Spring;
     if !options.infers {
         if is_spring || envelope.is_some() {
@@ -203,16 +205,20 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     // Only a guessed envelope needs corrections.
     let corrector =
         Corrector { author, is_spring, is_springfox, envelope: envelope.as_ref(), options };
-    // Jackson writes a schema differently if any response has it, even one of a later import.
-    let mut whole = None;
+    // Jackson writes a schema differently if any response has it, even one of a later import. So
+    // the components come from a corrected copy that still has all operations.
+    let mut all_components = None;
     if !options.only.is_empty() && (is_spring || !options.jackson.is_empty()) {
-        corrector.correct(whole.insert(document.clone()), &mut Notes::default())?;
+        let mut whole = document.clone();
+        corrector.correct(&mut whole, &mut Notes::default())?;
+        all_components = whole.get_mut("components").map(Value::take);
     }
     selection::select(&mut document, options.only)?;
     corrector.correct(&mut document, &mut notes)?;
-    if let Some(components) = whole.as_mut().and_then(|whole| whole.get_mut("components")) {
-        document["components"] = components.take();
+    if let Some(components) = all_components {
+        document["components"] = components;
     }
+
     if options.opens_envelope {
         envelope = stated.or(envelope);
     }
@@ -272,6 +278,7 @@ fn import(
     let product = if target == Target::Service { "svc.openapi.json" } else { "svc.rs" };
     let verified = verify::verify(&mut api, builder, product)?;
     if api.methods.is_empty() {
+        // Prefer the note on an operation that was left out.
         let reason = api.notes.0.keys().min_by_key(|note| !note.starts_with("operation"));
         let reason = reason.map_or("its `paths` is empty", String::as_str);
         return Err(failure!(
@@ -285,27 +292,19 @@ fn import(
 /// Returns the sorted lines of `[dependencies]`: those given, and those that the code needs.
 fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
     let code = format!("{}{}", code.service, code.types);
-    lines.extend(
-        DEPENDENCIES
-            .iter()
-            .filter(|dependency| mentions(&code, dependency.0))
-            .map(|dependency| dependency.1.to_owned()),
-    );
-    let rules: String = code
-        .split("#[garde(")
-        .skip(1)
-        .filter_map(|rest| rest.split(")]\n").next()?.lines().next())
-        .flat_map(|rule| [rule, "\n"])
-        .collect();
-    if !rules.is_empty() {
-        let features = [("email", "email"), ("pattern(", "regex"), ("url", "url")];
-        let features =
-            features.iter().filter(|feature| mentions(&rules, feature.0)).map(|feature| feature.1);
-        let features: Vec<_> = ["derive"].into_iter().chain(features).collect();
-        // garde leaves out the Unicode tables of `regex`.
-        lines.extend(features.contains(&"regex").then(|| REGEX.to_owned()));
+    for (pattern, line) in DEPENDENCIES {
+        if mentions(&code, pattern) {
+            lines.push((*line).to_owned());
+        }
+    }
+    if let Some(features) = garde_features(&code) {
+        if features.contains(&"regex") {
+            // garde leaves out the Unicode tables of `regex`.
+            lines.push(REGEX.to_owned());
+        }
         lines.push(format!("garde = {{ version = \"0.23\", features = {features:?} }}"));
     }
+
     // Of two lines for one crate, the later one stays: its features include those of the given one.
     // The exception is chrono's `clock`, which local times need, and which includes `now`.
     let name = |line: &str| line.split(' ').next().map(str::to_owned);
@@ -313,4 +312,26 @@ fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
     lines.sort_by_key(|line| (name(line), !line.contains("\"clock\"")));
     lines.dedup_by_key(|line| name(line));
     lines.join("\n")
+}
+
+/// Returns the features of garde that the rules in `code` need, or `None` if it has no rules.
+fn garde_features(code: &str) -> Option<Vec<&'static str>> {
+    let mut rules = String::new();
+    for rest in code.split("#[garde(").skip(1) {
+        let arguments = rest.split(")]\n").next().unwrap_or_default();
+        if let Some(first_line) = arguments.lines().next() {
+            rules.extend([first_line, "\n"]);
+        }
+    }
+    if rules.is_empty() {
+        return None;
+    }
+
+    let mut features = vec!["derive"];
+    for (rule, feature) in [("email", "email"), ("pattern(", "regex"), ("url", "url")] {
+        if mentions(&rules, rule) {
+            features.push(feature);
+        }
+    }
+    Some(features)
 }

@@ -334,8 +334,10 @@ impl Variant {
     /// Adds the field for all other properties. Returns whether it was missing.
     pub(super) fn add_extra(&mut self) -> bool {
         let is_missing = !self.fields.iter().any(|field| field.place == Place::Flattened);
-        let ty = Base::Map(Type::plain(ANY).into()).into();
-        self.fields.extend(is_missing.then(|| Field::new("extra", Place::Flattened, ty)));
+        if is_missing {
+            let ty = Base::Map(Type::plain(ANY).into()).into();
+            self.fields.push(Field::new("extra", Place::Flattened, ty));
+        }
         is_missing
     }
 }
@@ -349,6 +351,11 @@ impl Definition {
     pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
         self.variants.iter().flat_map(|variant| &variant.fields)
     }
+
+    /// Lists the declared types of the fields.
+    pub(super) fn field_types(&self) -> impl Iterator<Item = usize> {
+        self.fields().filter_map(|field| field.ty.declared())
+    }
 }
 
 /// Returns the roots and all nodes that can be reached from them.
@@ -356,19 +363,22 @@ pub(super) fn reachable<T: Ord + Copy, I: IntoIterator<Item = T>>(
     roots: impl IntoIterator<Item = T>,
     successors: impl Fn(T) -> I,
 ) -> BTreeSet<T> {
-    let mut found = BTreeSet::new();
+    let mut visited = BTreeSet::new();
     let mut pending: Vec<_> = roots.into_iter().collect();
     while let Some(node) = pending.pop() {
-        if found.insert(node) {
+        if visited.insert(node) {
             pending.extend(successors(node));
         }
     }
-    found
+    visited
 }
 
-/// Returns the most frequent item and its count.
+/// Returns the most frequent item and its count. Of equally frequent items, the smallest wins.
 pub(super) fn most_frequent<T: Ord>(items: impl Iterator<Item = T>) -> Option<(T, usize)> {
-    let mut counts = BTreeMap::new();
-    items.for_each(|item| *counts.entry(item).or_default() += 1);
+    let mut counts: BTreeMap<T, usize> = BTreeMap::new();
+    for item in items {
+        *counts.entry(item).or_default() += 1;
+    }
+    // `max_by_key` returns the last of several maxima.
     counts.into_iter().rev().max_by_key(|(_, count)| *count)
 }

@@ -33,13 +33,15 @@ impl Modules {
 
     /// Divides an API of any size.
     pub(super) fn by_tag(api: &Api) -> Self {
-        let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         let mut by_tag: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        for (index, method) in
-            api.methods.iter().enumerate().filter(|entry| !entry.1.tag.is_empty())
-        {
-            by_tag.entry(&method.tag).or_default().push(index);
+        for (index, method) in api.methods.iter().enumerate() {
+            if !method.tag.is_empty() {
+                by_tag.entry(&method.tag).or_default().push(index);
+            }
         }
+
+        // Several tags may lead to the same module.
+        let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for methods in by_tag.into_values() {
             if let Some(name) = name_for(api, methods[0]) {
                 modules.entry(name).or_default().extend(methods);
@@ -51,26 +53,31 @@ impl Modules {
 
     /// Returns the module of a method.
     pub(super) fn find(&self, method: usize) -> Option<&str> {
-        self.0.iter().find(|module| module.1.contains(&method)).map(|module| &**module.0)
+        let (name, _) = self.0.iter().find(|(_, methods)| methods.contains(&method))?;
+        Some(name.as_str())
     }
 
     /// Returns the types that only one module uses, by that module.
     pub(super) fn types(&self, api: &Api) -> BTreeMap<&str, BTreeSet<usize>> {
+        // `None` stands for the parent module.
         let mut roots = BTreeMap::from([(None, api.error_format.into_iter().collect::<Vec<_>>())]);
         for (index, method) in api.methods.iter().enumerate() {
             roots.entry(self.find(index)).or_default().extend(method.types());
         }
+
+        // A type that a second module uses belongs to the parent.
         let mut owners: BTreeMap<usize, Option<&str>> = BTreeMap::new();
         for (module, roots) in roots {
-            for id in reachable(roots, |id| {
-                api.types[id].fields().filter_map(|field| field.ty.declared())
-            }) {
+            for id in reachable(roots, |id: usize| api.types[id].field_types()) {
                 owners.entry(id).and_modify(|owner| *owner = None).or_insert(module);
             }
         }
+
         let mut types: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for (id, owner) in owners {
-            owner.into_iter().for_each(|owner| _ = types.entry(owner).or_default().insert(id));
+            if let Some(module) = owner {
+                types.entry(module).or_default().insert(id);
+            }
         }
         types
     }
@@ -81,8 +88,10 @@ impl Modules {
 fn name_for(api: &Api, index: usize) -> Option<String> {
     let method = &api.methods[index];
     let is_usable = |name: &String| name.is_ascii() && name.len() <= 100;
-    let of_tag = Some(snake(&method.tag)).filter(|name| !method.tag.is_empty() && is_usable(name));
-    let mut name = of_tag.or_else(|| own_segment(api, method).map(snake).filter(is_usable))?;
+    let mut name = snake(&method.tag);
+    if method.tag.is_empty() || !is_usable(&name) {
+        name = distinctive_segment(api, method).map(snake).filter(is_usable)?;
+    }
     if RESERVED.contains(&&*name) || is_reserved_here(&name) || escape(&name) != name {
         name += "_api";
     }
@@ -90,7 +99,7 @@ fn name_for(api: &Api, index: usize) -> Option<String> {
 }
 
 /// Returns the segment at which a method's path leaves the paths of all other tags, or else its last.
-fn own_segment<'a>(api: &Api, method: &'a Method) -> Option<&'a str> {
+fn distinctive_segment<'a>(api: &Api, method: &'a Method) -> Option<&'a str> {
     let shared_with = |other: &Method| {
         segments(method).zip(segments(other)).take_while(|(own, foreign)| own == foreign).count()
     };

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{ANY, Api, Base, Definition, Field, Kind, Place, STRING, Target, Type};
+use super::model::{ANY, Api, Base, Definition, Field, Kind, Place, STRING, Target, Type, Variant};
 
 /// One of the JSON forms that a type reads.
 #[derive(Clone)]
@@ -23,10 +23,34 @@ enum Form {
 struct Object {
     id: usize,
     variant: usize,
-    /// The name and the value of the tag.
-    tag: Option<(String, String)>,
+    tag: Option<Tag>,
 }
 
+/// The property that selects a variant of a tagged enum.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Tag {
+    name: String,
+    value: String,
+}
+
+/// A field or the tag of an [`Object`].
+struct Property {
+    forms: Vec<Form>,
+    is_required: bool,
+}
+
+/// A pair of types that was compared. Remembering it ends the recursion through recursive types.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Comparison {
+    Objects(Object, Object),
+    /// An object and any map.
+    ObjectAndMap(Object),
+    /// The items of a list or map and another type, as their `Debug` texts. The other type is
+    /// `None` if it contains no declared type.
+    Items(String, Option<String>),
+}
+
+/// Adds `extra` to the structs in untagged enums that could drop a property of another variant.
 pub(super) fn keep_values(api: &mut Api) {
     for id in 0..api.types.len() {
         let Kind::Untagged { inclusive } = api.types[id].kind else { continue };
@@ -36,20 +60,18 @@ pub(super) fn keep_values(api: &mut Api) {
         let mut union = Union {
             types: &mut api.types,
             inclusive,
-            opens: inclusive || !is_client,
+            may_add_extra: inclusive || !is_client,
             seen: BTreeSet::new(),
-            is_open: false,
+            has_added_extra: false,
         };
         for (index, first) in variants.iter().enumerate() {
-            let others = variants
-                .iter()
-                .enumerate()
-                .filter(|other| other.0 > index || is_client && other.0 != index);
-            for (_, other) in others {
-                union.cover(first, other);
+            for (other_index, other) in variants.iter().enumerate() {
+                if other_index > index || is_client && other_index != index {
+                    union.cover(first, other);
+                }
             }
         }
-        if union.is_open {
+        if union.has_added_extra {
             let note = "variants overlap: one of them has the value, with the others' properties in `extra`";
             api.notes.add(&api.types[id].origin, note);
         }
@@ -60,13 +82,13 @@ struct Union<'a> {
     types: &'a mut [Definition],
     /// Whether a value may be valid for several variants.
     inclusive: bool,
-    /// Whether structs may get `extra`.
-    opens: bool,
-    seen: BTreeSet<(Object, Option<Object>)>,
-    is_open: bool,
+    may_add_extra: bool,
+    seen: BTreeSet<Comparison>,
+    has_added_extra: bool,
 }
 
 impl Union<'_> {
+    /// Lists the forms that a type reads, including those inside its newtypes and untagged enums.
     fn forms(&self, ty: &Type) -> Vec<Form> {
         let mut forms = Vec::new();
         let mut pending = vec![ty];
@@ -88,17 +110,13 @@ impl Union<'_> {
                     forms.push(Form::Object(Object { id, variant: 0, tag: None }));
                 }
                 Kind::Tagged(tag) => {
-                    forms.extend(variants.iter().enumerate().map(|(variant, declared)| {
-                        let tag = Some((tag.clone(), declared.wire.clone()));
-                        Form::Object(match &declared.fields[..] {
-                            [Field { name, ty: Type { base: Base::Named(id), .. }, .. }]
-                                if name.is_empty() =>
-                            {
-                                Object { id: *id, variant: 0, tag }
-                            }
-                            _ => Object { id, variant, tag },
-                        })
-                    }));
+                    for (index, variant) in variants.iter().enumerate() {
+                        let tag = Some(Tag { name: tag.clone(), value: variant.wire.clone() });
+                        forms.push(Form::Object(match wrapped_type(variant) {
+                            Some(wrapped) => Object { id: wrapped, variant: 0, tag },
+                            None => Object { id, variant: index, tag },
+                        }));
+                    }
                 }
                 Kind::Newtype | Kind::Untagged { .. } => {
                     pending.extend(self.types[id].fields().map(|field| &field.ty));
@@ -128,44 +146,53 @@ impl Union<'_> {
         self.types[object.id].kind == Kind::Struct { closed: true }
     }
 
-    /// Returns the forms of a property, and whether it is required.
-    fn property(&self, object: &Object, wire: &str) -> Option<(Vec<Form>, bool)> {
+    fn property(&self, object: &Object, wire: &str) -> Option<Property> {
         let only = |kind, value: String| vec![Form::Scalar(kind, Some([value].into()))];
-        if let Some((_, value)) = object.tag.as_ref().filter(|tag| tag.0 == wire) {
-            return Some((only("string", value.clone()), true));
+        if let Some(tag) = &object.tag
+            && tag.name == wire
+        {
+            return Some(Property { forms: only("string", tag.value.clone()), is_required: true });
         }
+
         let field = self.field(object, wire)?;
-        let mut forms = field.constant.map_or_else(
-            || self.forms(&field.ty),
-            |constant| only("boolean", constant.to_string()),
-        );
-        forms.extend(field.ty.nullable.then_some(Form::Scalar("null", None)));
-        Some((forms, field.required))
+        let mut forms = match field.constant {
+            Some(constant) => only("boolean", constant.to_string()),
+            None => self.forms(&field.ty),
+        };
+        if field.ty.nullable {
+            forms.push(Form::Scalar("null", None));
+        }
+        Some(Property { forms, is_required: field.required })
     }
 
     /// Whether `first` may read a value of `other`. Nested objects are assumed to fit.
     fn may_read(&self, first: &Object, other: &Object) -> bool {
-        let names = [first, other].into_iter().flat_map(|object| {
-            self.fields(object)
-                .iter()
-                .map(|field| &field.wire)
-                .chain(object.tag.iter().map(|tag| &tag.0))
-        });
-        names.into_iter().all(|name| {
-            match (self.property(first, name), self.property(other, name)) {
-                (Some((own, is_needed)), Some((others, is_sent))) => {
-                    !is_needed && !is_sent
-                        || own
-                            .iter()
-                            .any(|own| others.iter().any(|other_form| meet(own, other_form)))
-                }
-                (Some((_, true)), None) => {
-                    !self.is_closed(other) && (self.inclusive || self.extra(other).is_some())
-                }
-                (None, Some((_, true))) => !self.is_closed(first),
-                _ => true,
+        let mut names: Vec<&String> = Vec::new();
+        for object in [first, other] {
+            names.extend(self.fields(object).iter().map(|field| &field.wire));
+            if let Some(tag) = &object.tag {
+                names.push(&tag.name);
             }
-        })
+        }
+        names.into_iter().all(|name| self.may_read_property(first, other, name))
+    }
+
+    /// Whether `first` may accept the property `name`, or its absence, in a value of `other`.
+    fn may_read_property(&self, first: &Object, other: &Object, name: &str) -> bool {
+        match (self.property(first, name), self.property(other, name)) {
+            (Some(read), Some(sent)) => {
+                let may_be_absent = !read.is_required && !sent.is_required;
+                let may_be_sent = |form: &Form| sent.forms.iter().any(|sent| meet(form, sent));
+                may_be_absent || read.forms.iter().any(may_be_sent)
+            }
+            // The value would need a property that `other` doesn't declare.
+            (Some(read), None) if read.is_required => {
+                !self.is_closed(other) && (self.inclusive || self.extra(other).is_some())
+            }
+            // The value has a property that `first` doesn't declare.
+            (None, Some(sent)) if sent.is_required => !self.is_closed(first),
+            _ => true,
+        }
     }
 
     /// Makes `first` keep all that it reads of the values of `other`.
@@ -200,7 +227,7 @@ impl Union<'_> {
 
     /// Makes an object keep the members of a map.
     fn cover_members(&mut self, first: &Object, value: &Type) {
-        if self.seen.insert((first.clone(), None)) {
+        if self.seen.insert(Comparison::ObjectAndMap(first.clone())) {
             self.open(first);
             for index in 0..self.fields(first).len() {
                 self.cover_field(first, index, value);
@@ -211,11 +238,11 @@ impl Union<'_> {
     fn cover_object(&mut self, first: &Object, other: &Object) {
         if first == other
             || !self.may_read(first, other)
-            || !self.seen.insert((first.clone(), Some(other.clone())))
+            || !self.seen.insert(Comparison::Objects(first.clone(), other.clone()))
         {
             return;
         }
-        if other.tag.as_ref().is_some_and(|tag| self.property(first, &tag.0).is_none()) {
+        if other.tag.as_ref().is_some_and(|tag| self.property(first, &tag.name).is_none()) {
             self.open(first);
         }
         for field in self.fields(other).to_vec() {
@@ -225,7 +252,9 @@ impl Union<'_> {
                 Some(index) => self.cover_field(first, index, &field.ty),
                 None if self.property(first, &field.wire).is_none() => {
                     self.open(first);
-                    self.extra(first).iter().for_each(|own| self.cover(own, &field.ty));
+                    if let Some(extra) = self.extra(first) {
+                        self.cover(&extra, &field.ty);
+                    }
                 }
                 None => {}
             }
@@ -247,23 +276,33 @@ impl Union<'_> {
         keep_text(&mut self.types[object.id].variants[object.variant].fields[index].ty, other);
     }
 
-    /// Whether two types meet for the first time. It ends lists that contain themselves.
+    /// Whether `own` contains a declared type, and is compared with `other` for the first time.
+    /// This ends the recursion through lists that contain themselves.
     fn is_new(&mut self, own: &Type, other: &Type) -> bool {
-        let key = |ty: &Type| {
-            Some(Object {
-                id: ty.declared()?,
-                variant: usize::MAX,
-                tag: Some((format!("{ty:?}"), String::new())),
-            })
-        };
-        key(own).is_some_and(|own| self.seen.insert((own, key(other))))
+        if own.declared().is_none() {
+            return false;
+        }
+        let other = if other.declared().is_some() { Some(format!("{other:?}")) } else { None };
+        self.seen.insert(Comparison::Items(format!("{own:?}"), other))
     }
 
+    /// Gives an object the field `extra`, if it may have one.
     fn open(&mut self, object: &Object) {
-        if self.opens && !self.is_closed(object) {
-            let variant = self.types[object.id].variants.get_mut(object.variant);
-            self.is_open |= variant.is_some_and(super::model::Variant::add_extra);
+        if self.may_add_extra
+            && !self.is_closed(object)
+            && let Some(variant) = self.types[object.id].variants.get_mut(object.variant)
+        {
+            self.has_added_extra |= variant.add_extra();
         }
+    }
+}
+
+/// Returns the declared type in a variant such as `Cat(Cat)`.
+fn wrapped_type(variant: &Variant) -> Option<usize> {
+    let [field] = &variant.fields[..] else { return None };
+    match field.ty.base {
+        Base::Named(id) if field.name.is_empty() => Some(id),
+        _ => None,
     }
 }
 

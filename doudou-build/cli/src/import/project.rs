@@ -7,7 +7,7 @@ use doudou_build::{OpenApiVersion, compat};
 use serde_json::Value;
 
 use super::document::{self, text};
-use super::model::Target;
+use super::model::{Api, Target};
 use super::modules::Modules;
 use super::report::{REPORT, report};
 use super::verify::Verified;
@@ -77,6 +77,7 @@ pub(crate) fn project(
     let builder = doudou_build::configure().openapi_version(version);
     let (mut api, code) =
         super::import(&loaded, module, Target::Service, builder, &Taken::default())?;
+
     for id in Writer::new(&api).converted() {
         let note =
             "also the body of the runtime's own errors: review `From<Problem>` in src/svc.rs";
@@ -90,6 +91,42 @@ pub(crate) fn project(
     let original = format!("{document:#}\n");
     let differences = breaking_changes(&original, &code.product);
 
+    let mut files = filled_templates(&api, module, version, &differences, database, token_header);
+    let dependencies = dependencies(&code, source, database);
+    files.extend([
+        (REPORT.to_owned(), report(&api, Some(&differences))),
+        // In `src/`, so that the Docker build has it.
+        ("src/original.json".to_owned(), original),
+        ("src/svc.rs".to_owned(), code.service),
+    ]);
+
+    let app = if database.is_some() {
+        "pub struct App {\n    pub db: doudou_rt::db::Db,\n}"
+    } else {
+        "pub struct App;"
+    };
+    let writer = Writer::new(&api);
+    let modules = Modules::of(&api);
+    files.extend(writer.stubs(module, app, &modules));
+    files.extend(writer.type_files(&modules));
+
+    let mut metadata = super::jackson::metadata(jackson);
+    if let Some(header) = token_header {
+        metadata += &(super::token_header::metadata(header) + "\n");
+    }
+    Ok(Project { files, dependencies, metadata, root: root.to_owned() })
+}
+
+/// Returns the files that are made from templates, by their paths. `differences` are the breaking
+/// changes against the original document.
+fn filled_templates(
+    api: &Api,
+    module: &str,
+    version: OpenApiVersion,
+    differences: &[String],
+    database: Option<&Database<'_>>,
+    token_header: Option<&str>,
+) -> BTreeMap<String, String> {
     let is_secured = api.methods.iter().any(|method| !method.security.is_empty());
     let only_if = |condition: bool, text| if condition { text } else { "" };
     let version = format!("{version:?}");
@@ -110,34 +147,20 @@ pub(crate) fn project(
         ("authenticator", only_if(is_secured, &authenticator)),
     ];
     values.extend(WITH_DATABASE.map(|(key, text)| (key, only_if(database.is_some(), text))));
+
     let mut files: BTreeMap<_, _> =
         TEMPLATES.iter().map(|(path, text)| ((*path).to_owned(), fill(text, &values))).collect();
     if is_secured {
         files.insert("src/auth.rs".into(), super::token_header::authenticator(token_header));
     }
-    let mut app = "pub struct App;";
     if database.is_some() {
-        app = "pub struct App {\n    pub db: doudou_rt::db::Db,\n}";
+        // The ordinary `main` has the code for the database. It gets the recursion limit from the
+        // first line of the imported one.
         let limit = template!("document/main.rs.in").lines().next().unwrap_or_default();
         let main = fill(template!("project/main.rs.in"), &values);
         files.insert("src/main.rs".into(), format!("{limit}\n\n{main}"));
     }
-    let dependencies = dependencies(&code, source, database);
-    files.extend([
-        (REPORT.to_owned(), report(&api, Some(&differences))),
-        // In `src/`, so that the Docker build has it.
-        ("src/original.json".to_owned(), original),
-        ("src/svc.rs".to_owned(), code.service),
-    ]);
-    let writer = Writer::new(&api);
-    let modules = Modules::of(&api);
     files
-        .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
-    let mut metadata = super::jackson::metadata(jackson);
-    if let Some(header) = token_header {
-        metadata += &(super::token_header::metadata(header) + "\n");
-    }
-    Ok(Project { files, dependencies, metadata, root: root.to_owned() })
 }
 
 /// Returns the version in which a service describes itself: that of its original document.
@@ -156,14 +179,16 @@ pub(super) fn breaking_changes(original: &str, generated: &str) -> Vec<String> {
 
 /// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.
 fn dependencies(code: &Verified, source: &CrateSource, database: Option<&Database<'_>>) -> String {
-    let own = |name: &str, more: &str| format!("{name} = {{ {}{more} }}", source.dependency(name));
+    let doudou_crate =
+        |name: &str, more: &str| format!("{name} = {{ {}{more} }}", source.dependency(name));
     let features = database.map(|database| format!(", features = {:?}", database.features));
     let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
-    let mut lines = vec![own("doudou-rt", &features.unwrap_or_default()), tokio.to_owned()];
-    let mut for_build = vec![own("doudou-build", "")];
+    let mut lines =
+        vec![doudou_crate("doudou-rt", &features.unwrap_or_default()), tokio.to_owned()];
+    let mut for_build = vec![doudou_crate("doudou-build", "")];
     if let Some(database) = database {
         lines.extend(database.dependencies.lines().chain([super::SERDE]).map(str::to_owned));
-        for_build.push(own("doudou-ddl", ""));
+        for_build.push(doudou_crate("doudou-ddl", ""));
     }
     let lines = super::dependencies(code, lines);
     if lines.contains(super::REGEX) {
@@ -174,8 +199,8 @@ fn dependencies(code: &Verified, source: &CrateSource, database: Option<&Databas
 
 /// Returns the path of a server URL, which may be empty, or `None` if it has unusual characters.
 fn root_path(url: &str) -> Option<&str> {
-    let rest = url.split_once("//").map_or(url, |parts| parts.1);
-    let is_plain =
-        |path: &&str| path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
-    Some(rest.find('/').map_or("", |at| &rest[at..])).filter(is_plain)
+    let without_scheme = url.split_once("//").map_or(url, |(_, rest)| rest);
+    let path = without_scheme.find('/').map_or("", |start| &without_scheme[start..]);
+    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
+    if is_plain { Some(path) } else { None }
 }

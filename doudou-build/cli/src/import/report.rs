@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{Api, Base, Field, Kind, Notes, Place};
+use super::model::{Api, Base, Field, Kind, Notes, Place, Type};
 use super::usage::Usage;
 use crate::output;
 
@@ -36,34 +36,48 @@ const REWRITTEN: &[(&str, &str)] = &[
     ("f64", "A `number` keeps about 15 digits, and `1` becomes `1.0`."),
 ];
 
+const UNKNOWN_PROPERTIES: &str = "A property that the document doesn't name is dropped, unless its \
+    struct has the field `extra`.";
+const NULL_AS_ABSENT: &str = "An optional property that may be `null` treats `null` as absent, \
+    unless its type is a `Maybe`.";
+
 /// Returns the section that lists how values of this API change between reading and writing.
 fn rewritten_values(api: &Api) -> String {
     let types: Vec<_> = Usage::of(api).used.into_iter().map(|id| &api.types[id]).collect();
     let fields = || types.iter().flat_map(|ty| ty.fields());
     let parameters = api.methods.iter().flat_map(|method| &method.parameters);
     let outputs = api.methods.iter().filter_map(|method| method.output.as_ref());
-    let mut plain = BTreeSet::new();
-    for mut ty in fields().chain(parameters).map(|field| &field.ty).chain(outputs) {
-        while let Base::List(item) | Base::Map(item) | Base::Events(item) = &ty.base {
-            ty = item;
+    let all_types = fields().chain(parameters).map(|field| &field.ty).chain(outputs);
+    let plain_names: BTreeSet<_> = all_types.filter_map(plain_name).collect();
+
+    let mut lines = Vec::new();
+    for &(part, line) in REWRITTEN {
+        if plain_names.iter().any(|name| name.contains(part)) {
+            lines.push(line);
         }
-        plain.extend(if let Base::Plain(name) = ty.base { Some(name) } else { None });
     }
-    let used = REWRITTEN.iter().filter(|(part, _)| plain.iter().any(|name| name.contains(part)));
+    if types.iter().any(|ty| matches!(ty.kind, Kind::Struct { .. } | Kind::Tagged(_))) {
+        lines.push(UNKNOWN_PROPERTIES);
+    }
     let is_optional_null =
         |field: &Field| field.place == Place::Json && !field.required && field.ty.nullable;
-    let structural = [
-        types.iter().any(|ty| matches!(ty.kind, Kind::Struct { .. } | Kind::Tagged(_))).then_some(
-            "A property that the document doesn't name is dropped, unless its struct has the field `extra`.",
-        ),
-        fields().any(is_optional_null).then_some(
-            "An optional property that may be `null` treats `null` as absent, unless its type is a `Maybe`.",
-        ),
-    ];
-    let lines = used.map(|rewrite| rewrite.1).chain(structural.into_iter().flatten());
-    match lines.flat_map(|line| ["- ", line, "\n"]).collect::<String>() {
-        none if none.is_empty() => none,
-        lines => format!("\n## Values that are read and written again\n\n{lines}"),
+    if fields().any(is_optional_null) {
+        lines.push(NULL_AS_ABSENT);
+    }
+    if lines.is_empty() {
+        return String::new();
+    }
+
+    let list: String = lines.into_iter().flat_map(|line| ["- ", line, "\n"]).collect();
+    format!("\n## Values that are read and written again\n\n{list}")
+}
+
+/// Returns the name of the type inside all containers, unless the import declares it.
+fn plain_name(ty: &Type) -> Option<&'static str> {
+    match &ty.base {
+        Base::Plain(name) => Some(*name),
+        Base::List(item) | Base::Map(item) | Base::Events(item) => plain_name(item),
+        Base::Named(_) => None,
     }
 }
 
@@ -75,45 +89,67 @@ pub(super) fn one_line(text: &str) -> String {
 /// Prints a summary and returns the full report. `differences` are the breaking changes between the
 /// original and the generated document, if they were compared.
 pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
-    let Notes(notes) = &api.notes;
     let summary = format!(
         "Imported {}, with {} approximated, corrected or left out",
         output::count(api.methods.len(), "operation"),
         output::count(api.notes.count(), "place")
     );
     output::line(&summary);
-    let mut text = format!("# {TITLE}\n\n{summary}.\n\n## Approximated, corrected or left out\n\n");
-    let mut notes: Vec<_> = notes.iter().collect();
+
+    let mut text = format!("# {TITLE}\n\n{summary}.\n");
+    text += &report_notes(&api.notes);
+    text += &rewritten_values(api);
+    if let Some(differences) = differences {
+        text += &report_differences(differences, api.corrections);
+    }
+
+    if !api.notes.0.is_empty() || differences.is_some_and(|differences| !differences.is_empty()) {
+        output::line(format_args!("{REPORT} has the full list"));
+    }
+    text
+}
+
+/// Prints the first notes, and returns the section with all of them.
+fn report_notes(notes: &Notes) -> String {
+    // The operations that were left out come first.
+    let mut notes: Vec<_> = notes.0.iter().collect();
     notes.sort_by_key(|(note, _)| !note.starts_with("operation"));
-    for (index, (note, origins)) in notes.iter().enumerate() {
-        text += &format!("- {}\n", one_line(note));
-        text.extend(origins.iter().map(|origin| format!("  - `{}`\n", one_line(origin))));
+
+    for (note, origins) in notes.iter().take(MAX_SHOWN) {
+        let Some(first) = origins.first() else { continue };
         let more = if origins.len() > 1 {
             format!(" and {} more", origins.len() - 1)
         } else {
             String::new()
         };
-        if let Some(first) = origins.first().filter(|_| index < MAX_SHOWN) {
-            output::note(one_line(&format!("{note} ({first}{more})")));
-        }
+        output::note(one_line(&format!("{note} ({first}{more})")));
     }
-    text.extend(notes.is_empty().then_some("Nothing.\n"));
-    text += &rewritten_values(api);
-    if let Some(differences) = differences {
-        // The comparison can't see these.
-        let corrected = match api.corrections {
-            0 => String::new(),
-            count => format!(", after {} of it", output::count(count, "correction")),
-        };
-        let count = output::count(differences.len(), "breaking change");
-        output::line(format_args!("{count} against the document{corrected}"));
-        text += &format!("\n## Breaking changes against the document{corrected}\n\n");
-        text.extend(differences.iter().map(|difference| format!("- {}\n", one_line(difference))));
-        text.extend(differences.is_empty().then_some("None.\n"));
-        text += UNDOCUMENTED;
+
+    let mut text = "\n## Approximated, corrected or left out\n\n".to_owned();
+    for (note, origins) in &notes {
+        text += &format!("- {}\n", one_line(note));
+        text.extend(origins.iter().map(|origin| format!("  - `{}`\n", one_line(origin))));
     }
-    if !notes.is_empty() || differences.is_some_and(|differences| !differences.is_empty()) {
-        output::line(format_args!("{REPORT} has the full list"));
+    if notes.is_empty() {
+        text += "Nothing.\n";
     }
     text
+}
+
+/// Prints the number of breaking changes, and returns the section that lists them. The comparison
+/// can't see the `corrections` of the document, so both mention their number.
+fn report_differences(differences: &[String], corrections: usize) -> String {
+    let corrected = match corrections {
+        0 => String::new(),
+        count => format!(", after {} of it", output::count(count, "correction")),
+    };
+    let count = output::count(differences.len(), "breaking change");
+    output::line(format_args!("{count} against the document{corrected}"));
+
+    let mut text = format!("\n## Breaking changes against the document{corrected}\n\n");
+    text.extend(differences.iter().map(|difference| format!("- {}\n", one_line(difference))));
+    if differences.is_empty() {
+        text += "None.\n";
+    }
+    text + UNDOCUMENTED
 }

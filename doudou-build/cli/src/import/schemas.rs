@@ -1,6 +1,6 @@
 //! Visits the schemas that the operations of a document use.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -23,10 +23,11 @@ type Visit<'a> = &'a mut dyn FnMut(&mut Value, &str, Role);
 
 /// Visits each schema before its parts.
 pub(super) fn each(document: &mut Value, mut visit: impl FnMut(&mut Value, &str, Role)) {
-    let mut roots = [Role::Text, Role::Request, Role::Response].map(|role| (role, Vec::new()));
+    // The names of the components that the operations refer to directly.
+    let mut roots: BTreeMap<Role, Vec<String>> = BTreeMap::new();
     let mut visit_root = |schema: &mut Value, origin: &str, role: Role| {
-        references(schema, &mut roots[role as usize].1);
-        with_its_parts(schema, origin, role, &mut visit);
+        references(schema, roots.entry(role).or_default());
+        visit_with_parts(schema, origin, role, &mut visit);
     };
     for (origin, operation) in operations_mut(document) {
         let parameters = operation.get_mut("parameters").and_then(Value::as_array_mut);
@@ -43,11 +44,14 @@ pub(super) fn each(document: &mut Value, mut visit: impl FnMut(&mut Value, &str,
             each_content(response, &origin, Role::Response, &mut visit_root);
         }
     }
-    let used = roots.map(|(role, names)| (role, with_parts(document, &names)));
+
+    // Each component is visited once, in the last of its roles.
+    let used: Vec<_> =
+        roots.into_iter().map(|(role, names)| (role, with_parts(document, &names))).collect();
     let Some(components) = document.get_mut("components") else { return };
     for (name, schema) in members_mut(components, "schemas") {
         if let Some((role, _)) = used.iter().rfind(|(_, names)| names.contains(name)) {
-            with_its_parts(schema, name, *role, &mut visit);
+            visit_with_parts(schema, name, *role, &mut visit);
         }
     }
 }
@@ -75,22 +79,22 @@ fn each_content(body: &mut Value, origin: &str, json_role: Role, visit: Visit<'_
     }
 }
 
-fn with_its_parts(schema: &mut Value, origin: &str, role: Role, visit: Visit<'_>) {
+fn visit_with_parts(schema: &mut Value, origin: &str, role: Role, visit: Visit<'_>) {
     if !schema.is_object() {
         return;
     }
     visit(schema, origin, role);
     for (name, property) in members_mut(schema, "properties") {
-        with_its_parts(property, &format!("{origin} > {name}"), role, visit);
+        visit_with_parts(property, &format!("{origin} > {name}"), role, visit);
     }
     for keyword in ["items", "additionalProperties"] {
         if let Some(part) = schema.get_mut(keyword) {
-            with_its_parts(part, origin, role, visit);
+            visit_with_parts(part, origin, role, visit);
         }
     }
     for keyword in ["allOf", "anyOf", "oneOf"] {
         for part in schema.get_mut(keyword).and_then(Value::as_array_mut).into_iter().flatten() {
-            with_its_parts(part, origin, role, visit);
+            visit_with_parts(part, origin, role, visit);
         }
     }
 }
@@ -98,22 +102,22 @@ fn with_its_parts(schema: &mut Value, origin: &str, role: Role, visit: Visit<'_>
 /// Collects the names of the components that a value refers to.
 pub(super) fn references(value: &Value, names: &mut Vec<String>) {
     names.extend(value["$ref"].as_str().map(reference_name));
-    members(value)
-        .map(|member| member.1)
-        .chain(items(value))
-        .for_each(|part| references(part, names));
+    for part in members(value).map(|(_, member)| member).chain(items(value)) {
+        references(part, names);
+    }
 }
 
 /// Returns the names of some schemas, and of all that they contain.
 pub(super) fn with_parts(document: &Value, roots: &[String]) -> BTreeSet<String> {
     let schemas = document["components"]["schemas"].as_object();
-    let known = |name: &String| Some(schemas?.get_key_value(name)?.0);
-    let found = reachable(roots.iter().filter_map(known), |name| {
+    // `reachable` needs `Copy`, so it gets the document's own keys. Unknown names have none.
+    let key_of = |name: &String| Some(schemas?.get_key_value(name)?.0);
+    let keys = reachable(roots.iter().filter_map(key_of), |name| {
         let mut parts = Vec::new();
         references(&document["components"]["schemas"][name], &mut parts);
-        parts.iter().filter_map(known).collect::<Vec<_>>()
+        parts.iter().filter_map(key_of).collect::<Vec<_>>()
     });
-    found.into_iter().cloned().collect()
+    keys.into_iter().cloned().collect()
 }
 
 /// Whether a schema is an object without further keywords.

@@ -18,8 +18,9 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
     if wanted.is_empty() {
         return Ok(());
     }
+
     let mut paths = serde_json::Map::new();
-    let mut found = BTreeSet::new();
+    let mut matched = BTreeSet::new();
     let mut tags = BTreeSet::new();
     for (path, item) in members(&document["paths"]) {
         let Ok(Value::Object(item)) = resolve(document, item) else { continue };
@@ -28,30 +29,39 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
             if !VERBS.contains(&&**verb) {
                 return true;
             }
-            let id = text(&operation["operationId"]);
-            let own = items(&operation["tags"]).iter().map(text);
-            tags.extend(own.clone().map(str::to_owned));
-            let names: Vec<_> =
-                own.chain([id]).map(snake).chain([method_name(id, verb, path)]).collect();
+            tags.extend(items(&operation["tags"]).iter().map(|tag| text(tag).to_owned()));
+            let names = operation_names(operation, verb, path);
             let matching: Vec<_> =
                 wanted.iter().filter(|name| names.contains(&snake(name))).collect();
-            found.extend(matching.iter().copied());
+            matched.extend(matching.iter().copied());
             !matching.is_empty()
         });
         if VERBS.iter().any(|verb| item.contains_key(*verb)) {
             paths.insert(path.clone(), item.into());
         }
     }
-    if let Some(name) = wanted.iter().find(|name| !found.contains(name)) {
-        let help = match output::list(tags.iter().take(MAX_LISTED).map(|tag| format!("`{tag}`"))) {
-            none if none.is_empty() => "give an `operationId`; the document has no tags".to_owned(),
-            tags => format!("give an `operationId`, or a tag such as {tags}"),
+
+    if let Some(name) = wanted.iter().find(|name| !matched.contains(name)) {
+        let help = if tags.is_empty() {
+            "give an `operationId`; the document has no tags".to_owned()
+        } else {
+            let listed = output::list(tags.iter().take(MAX_LISTED).map(|tag| format!("`{tag}`")));
+            format!("give an `operationId`, or a tag such as {listed}")
         };
         return Err(failure!("the document has no tag or operation `{name}`")
             .help(super::report::one_line(&help)));
     }
     document["paths"] = paths.into();
     Ok(())
+}
+
+/// Lists the names that select an operation, in snake case: its tags, its id and its method name.
+fn operation_names(operation: &Value, verb: &str, path: &str) -> Vec<String> {
+    let id = text(&operation["operationId"]);
+    let mut names: Vec<_> = items(&operation["tags"]).iter().map(text).map(snake).collect();
+    names.push(snake(id));
+    names.push(method_name(id, verb, path));
+    names
 }
 
 /// Removes the operations whose routes the document `served` has, and counts them.
@@ -64,15 +74,16 @@ pub(super) fn remove_served(document: &mut Value, served: &Value) -> usize {
     for (path, item) in members_mut(document, "paths") {
         let Some(item) = item.as_object_mut() else { continue };
         for verb in VERBS {
-            if routes.contains(&(verb.to_owned(), without_names(path))) {
-                count += usize::from(item.remove(verb).is_some());
+            let is_served = routes.contains(&(verb.to_owned(), without_names(path)));
+            if is_served && item.remove(verb).is_some() {
+                count += 1;
             }
         }
     }
     count
 }
 
-/// Returns a path without the names of its parameters.
+/// Returns a path without the names of its parameters: `/pets/{}` for `/pets/{id}`.
 fn without_names(path: &str) -> String {
     let literals =
         path.split('{').map(|piece| piece.split_once('}').map_or(piece, |(_, rest)| rest));

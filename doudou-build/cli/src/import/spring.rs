@@ -50,17 +50,17 @@ const JDK_CLASSES: [(&str, &str, &str); 4] = [
 
 /// Whether a document has a default name of springdoc or springfox.
 pub(super) fn has_written(document: &Value) -> bool {
-    let is_own_operation = |(_, operation): (&String, &Value)| {
+    let is_default_server = |server: &Value| server["description"] == "Generated server url";
+    let has_spring_version = ["3.0.1", "3.1.0"].contains(&text(&document["openapi"]));
+    let is_spring_operation = |operation: &Value| {
         let result = &operation["responses"]["200"]["content"]["*/*"]["schema"];
         items(&operation["tags"]).iter().any(|tag| text(tag).ends_with("-controller"))
-            || ["3.0.1", "3.1.0"].contains(&text(&document["openapi"]))
-                && result["$ref"].is_string()
+            || has_spring_version && result["$ref"].is_string()
     };
+    let mut operations = members(&document["paths"]).flat_map(|(_, item)| members(item));
     springfox::has_written(document)
-        || items(&document["servers"])
-            .iter()
-            .any(|own| own["description"] == "Generated server url")
-        || members(&document["paths"]).flat_map(|(_, item)| members(item)).any(is_own_operation)
+        || items(&document["servers"]).iter().any(is_default_server)
+        || operations.any(|(_, operation)| is_spring_operation(operation))
 }
 
 /// Makes a document say what its server does.
@@ -94,13 +94,14 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
     correct_types(document, notes);
 }
 
+/// Replaces the references to [`JDK_CLASSES`] by the strings that Spring sends.
 fn correct_classes(document: &mut Value, notes: &mut Notes) {
-    let all = &document["components"]["schemas"];
+    let classes = &document["components"]["schemas"];
     let mut present = JDK_CLASSES.to_vec();
-    present.retain(|(name, getter, _)| all[name]["properties"].get(getter).is_some());
+    present.retain(|(name, getter, _)| classes[name]["properties"].get(getter).is_some());
     schemas::each(document, |schema, origin, _| {
         let Some(name) = schema["$ref"].as_str().map(reference_name) else { return };
-        if let Some((.., format)) = present.iter().find(|(own, ..)| *own == name) {
+        if let Some((.., format)) = present.iter().find(|(class, ..)| *class == name) {
             remove(schema, "$ref");
             schema["type"] = json!("string");
             schema["format"] = json!(format);
@@ -112,31 +113,39 @@ fn correct_classes(document: &mut Value, notes: &mut Notes) {
 /// Makes a multipart form of files that springdoc shows in JSON or in the query string. Returns
 /// whether there were any.
 fn correct_files(operation: &mut Value, classes: &Value) -> bool {
-    let has_files = |schema: &Value| {
-        let object = schema["$ref"].as_str().map_or(schema, |name| &classes[reference_name(name)]);
-        members(&object["properties"]).any(|(_, field)| is_file(field))
-    };
+    move_query_files_to_form(operation, classes) || turn_json_files_into_form(operation, classes)
+}
+
+/// Moves the files in the query of an operation without a body to a form. Returns whether it did.
+fn move_query_files_to_form(operation: &mut Value, classes: &Value) -> bool {
     let is_upload = |parameter: &Value| {
         let schema = &parameter["schema"];
-        parameter["in"] == "query" && (is_file(schema) || has_files(schema))
+        parameter["in"] == "query" && (is_file(schema) || has_files(schema, classes))
     };
-    let all = items(&operation["parameters"]).iter().cloned();
-    let (uploads, others): (Vec<_>, Vec<_>) = all.partition(is_upload);
-    if !uploads.is_empty() && operation.get("requestBody").is_none() {
-        operation["parameters"] = others.into();
-        operation["requestBody"] = form_body(MULTIPART, &uploads);
-        // The fields of a `@ModelAttribute` are those of the form.
-        if let [object] = &uploads[..]
-            && has_files(&object["schema"])
-        {
-            operation["requestBody"]["content"][MULTIPART]["schema"] = object["schema"].clone();
-        }
-        return true;
+    let parameters = items(&operation["parameters"]).iter().cloned();
+    let (uploads, others): (Vec<_>, Vec<_>) = parameters.partition(is_upload);
+    if uploads.is_empty() || operation.get("requestBody").is_some() {
+        return false;
     }
+
+    operation["parameters"] = others.into();
+    operation["requestBody"] = form_body(MULTIPART, &uploads);
+    // The fields of a `@ModelAttribute` are those of the form.
+    if let [object] = &uploads[..]
+        && has_files(&object["schema"], classes)
+    {
+        operation["requestBody"]["content"][MULTIPART]["schema"] = object["schema"].clone();
+    }
+    true
+}
+
+/// Turns a body that is only JSON and has files into a multipart form. Returns whether it did.
+fn turn_json_files_into_form(operation: &mut Value, classes: &Value) -> bool {
     let Some(Value::Object(content)) = operation.pointer_mut("/requestBody/content") else {
         return false;
     };
-    if content.len() > 1 || !content.get(JSON).is_some_and(|media| has_files(&media["schema"])) {
+    let is_upload = content.get(JSON).is_some_and(|media| has_files(&media["schema"], classes));
+    if content.len() > 1 || !is_upload {
         return false;
     }
     let media = content.remove(JSON).unwrap_or_default();
@@ -144,6 +153,12 @@ fn correct_files(operation: &mut Value, classes: &Value) -> bool {
     content.insert(MULTIPART.to_owned(), media);
     operation["requestBody"]["required"] = is_required.into();
     true
+}
+
+/// Whether an object, or the one among `classes` that it refers to, has a property that is a file.
+fn has_files(schema: &Value, classes: &Value) -> bool {
+    let object = schema["$ref"].as_str().map_or(schema, |name| &classes[reference_name(name)]);
+    members(&object["properties"]).any(|(_, field)| is_file(field))
 }
 
 fn is_file(schema: &Value) -> bool {
@@ -304,7 +319,7 @@ pub(super) fn write_nulls(document: &mut Value, notes: &mut Notes) {
         }
         let required = schema["required"].clone();
         for (name, property) in members_mut(schema, "properties") {
-            let is_required = items(&required).iter().any(|own| own == name);
+            let is_required = items(&required).iter().any(|listed| listed == name);
             if !is_required && property.get("default").is_none() {
                 allow_null(property, is_3_0);
             }

@@ -36,7 +36,7 @@ pub(super) fn apply(document: &mut Value, header: &str) -> Result<()> {
         // A path's parameters apply to all its operations.
         let shared = item.clone();
         for verb in VERBS {
-            let Some(operation) = item.get_mut(verb).filter(|own| own.is_object()) else {
+            let Some(operation) = item.get_mut(verb).filter(|node| node.is_object()) else {
                 continue;
             };
             if is_mentioned && !token.is_parameter_of(&shared, operation) {
@@ -61,7 +61,7 @@ pub(super) fn note(document: &Value, notes: &mut Notes) {
             let Some(operation) = item.get(verb) else { continue };
             let origin = format!("{} {path}", verb.to_uppercase());
             let requirements = items(operation.get("security").unwrap_or(&document["security"]));
-            if requirements.iter().any(|own| own.get(SCHEME).is_some()) {
+            if requirements.iter().any(|requirement| requirement.get(SCHEME).is_some()) {
                 notes.add(&origin, SECURED);
             } else if requirements.is_empty() || requirements.contains(&json!({})) {
                 notes.add(&origin, PUBLIC);

@@ -22,38 +22,45 @@ pub(super) struct Usage {
 
 impl Usage {
     pub(super) fn of(api: &Api) -> Self {
-        let parts = |id: usize| api.types[id].fields().filter_map(|field| field.ty.declared());
-        let inputs = |method: &Method| {
-            method
-                .parameters
-                .iter()
-                .filter_map(|parameter| parameter.ty.declared())
-                .collect::<Vec<_>>()
-        };
-        let methods = || api.methods.iter();
-        let outputs = methods().filter_map(|method| method.output.as_ref()?.declared());
-        let errors = methods().filter_map(|method| method.error).chain(api.error_format);
-        let used = reachable(methods().flat_map(inputs).chain(outputs).chain(errors), parts);
-        let mut users = vec![Vec::new(); api.types.len()];
-        for id in used.iter().filter(|id| !api.types[**id].kind.is_response()) {
-            parts(*id).for_each(|part| users[part].push(*id));
+        let field_types = |id: usize| api.types[id].field_types();
+        let inputs = api.methods.iter().flat_map(parameter_types);
+        let in_requests = reachable(inputs, field_types);
+        let patches = api.methods.iter().filter(|method| method.origin.starts_with("PATCH "));
+        let in_patches = reachable(patches.flat_map(parameter_types), field_types);
+
+        let in_signatures = api.methods.iter().flat_map(Method::types);
+        let used = reachable(in_signatures.chain(api.error_format), field_types);
+
+        let mut untagged = BTreeSet::new();
+        for &id in &used {
+            if matches!(api.types[id].kind, Kind::Untagged { .. }) {
+                untagged.extend(field_types(id));
+            }
         }
-        let ruled =
-            used.iter().filter(|id| api.types[**id].fields().any(|field| field.ty.has_rules()));
-        let patches = methods().filter(|method| method.origin.starts_with("PATCH "));
-        Self {
-            in_requests: reachable(methods().flat_map(inputs), parts),
-            in_patches: reachable(patches.flat_map(inputs), parts),
-            with_rules: reachable(ruled.copied(), |id| users[id].iter().copied()),
-            untagged: used
-                .iter()
-                .copied()
-                .filter(|id| matches!(api.types[*id].kind, Kind::Untagged { .. }))
-                .flat_map(parts)
-                .collect(),
-            used,
+
+        let with_rules = types_with_rules(api, &used);
+        Self { used, in_requests, in_patches, untagged, with_rules }
+    }
+}
+
+/// Lists the declared types of a method's parameters.
+fn parameter_types(method: &Method) -> impl Iterator<Item = usize> {
+    method.parameters.iter().filter_map(|parameter| parameter.ty.declared())
+}
+
+/// Returns the `used` types that have a field with rules, and the types that contain them, other
+/// than whole responses.
+fn types_with_rules(api: &Api, used: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let mut containers: Vec<Vec<usize>> = vec![Vec::new(); api.types.len()];
+    for &id in used {
+        if !api.types[id].kind.is_response() {
+            for part in api.types[id].field_types() {
+                containers[part].push(id);
+            }
         }
     }
+    let has_rules = |id: &usize| api.types[*id].fields().any(|field| field.ty.has_rules());
+    reachable(used.iter().copied().filter(has_rules), |id: usize| containers[id].iter().copied())
 }
 
 /// Boxes the fields that would make a type infinite or very large.
@@ -73,9 +80,13 @@ fn measure(
     sizes: &mut BTreeMap<usize, usize>,
     depth: usize,
 ) -> usize {
-    if sizes.contains_key(&id) || depth > MAX_INLINE_FIELDS {
-        return sizes.get(&id).copied().unwrap_or(usize::MAX);
+    if let Some(&size) = sizes.get(&id) {
+        return size;
     }
+    if depth > MAX_INLINE_FIELDS {
+        return usize::MAX;
+    }
+
     sizes.insert(id, usize::MAX);
     let mut variants = std::mem::take(&mut types[id].variants);
     let mut largest = 1;

@@ -2,13 +2,13 @@
 //!
 //! The reader therefore needn't repeat the generator's rules, and the result always passes them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use doudou_build::{Builder, Case, Error, Severity};
+use doudou_build::{Builder, Case, Diagnostics, Error, Severity};
 
 use super::model::{ANY, Api, Base, Field, Kind, Notes, Place, STRING, Type, Variant};
-use super::write::{Part, Writer};
+use super::write::{GeneratedFile, Part, Writer};
 use crate::files::{self, TextFile};
 use crate::outcome::{Result, failure};
 
@@ -38,25 +38,16 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
             Err(Error::Service(diagnostics)) => *diagnostics,
             Err(error) => return Err(failure!("{error}")),
         };
-        let mut refused = BTreeMap::new();
-        for found in diagnostics.iter() {
-            let span = found.primary.0;
-            let source =
-                if diagnostics.locate(span).contains("types.rs:") { &types } else { &service };
-            // A warning never costs more than the rules, such as a pattern that isn't portable.
-            let start = span.range().start;
-            let is_pattern =
-                source.text.get(..start).is_some_and(|before| before.ends_with("pattern("));
-            let is_mistake = found.severity == Severity::Error || found.is_tolerated;
-            let part = source.part_at(start).filter(|_| is_mistake || is_pattern);
-            refused.extend(part.map(|part| (part, &*found.message)));
-        }
+
+        let mut has_changed = false;
         // Backwards, so that a removal doesn't shift the remaining indices.
-        let changes =
-            refused.into_iter().rev().filter(|(part, reason)| simplify(api, *part, reason));
-        if changes.count() > 0 {
+        for (part, reason) in refused_parts(&diagnostics, &service, &types).into_iter().rev() {
+            has_changed |= simplify(api, part, reason);
+        }
+        if has_changed {
             continue;
         }
+
         if diagnostics.has_errors() {
             return Err(failure!("the imported code is invalid:\n{diagnostics}")
                 .help("this is a bug in doudou; please report it with the document"));
@@ -64,6 +55,32 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
         let product = TextFile::read(&root.join(product))?.text;
         return Ok(Verified { service: service.text, types: types.text, product });
     }
+}
+
+/// Returns the parts of the model that the generator refuses, each with its last message.
+fn refused_parts<'a>(
+    diagnostics: &'a Diagnostics,
+    service: &GeneratedFile,
+    types: &GeneratedFile,
+) -> BTreeMap<Part, &'a str> {
+    let mut refused = BTreeMap::new();
+    for diagnostic in diagnostics.iter() {
+        let span = diagnostic.primary.0;
+        let source = if diagnostics.locate(span).contains("types.rs:") { types } else { service };
+        let start = span.range().start;
+
+        let is_mistake = diagnostic.severity == Severity::Error || diagnostic.is_tolerated;
+        // Other warnings count only in a pattern, such as one that isn't portable. So they never
+        // cost more than the rules.
+        let is_pattern =
+            source.text.get(..start).is_some_and(|before| before.ends_with("pattern("));
+        if (is_mistake || is_pattern)
+            && let Some(part) = source.part_at(start)
+        {
+            refused.insert(part, diagnostic.message.as_str());
+        }
+    }
+    refused
 }
 
 /// Gives up the conversions from problems to the bodies that can't be filled.
@@ -75,28 +92,36 @@ fn keep_convertible(api: &mut Api) {
         let note = "the runtime's own errors are problem details; `#[errors(…)]` changes that";
         api.notes.add(&api.types[id].origin, note);
     }
-    let fits = |variant: &Variant| {
-        let has_value = |field: &Field| {
-            !matches!(field.place, Place::Text(..)) || !field.required || field.ty.is_list()
-        };
-        let is_filled = |body: &Field| match body.ty.base {
-            Base::Named(id) => !unfilled.contains(&id) && !body.ty.nullable,
-            _ => body.ty.is(STRING) && !body.ty.nullable,
-        };
-        variant.fields.iter().all(has_value) && variant.body().is_some_and(is_filled)
-    };
+
     for (id, ty) in api.types.iter_mut().enumerate() {
-        for variant in
-            ty.variants.iter_mut().filter(|variant| variant.from_problem && !fits(variant))
-        {
+        for variant in &mut ty.variants {
+            if !variant.from_problem || is_convertible(variant, &unfilled) {
+                continue;
+            }
             variant.from_problem = false;
             let note = format!(
                 "the runtime's own errors lack the body of the response `{}`, which can't be made from a message",
                 variant.wire
             );
-            let users = api.methods.iter().filter(|method| method.error == Some(id));
-            users.for_each(|method| api.notes.add(&method.origin, &note));
+            for method in api.methods.iter().filter(|method| method.error == Some(id)) {
+                api.notes.add(&method.origin, &note);
+            }
         }
+    }
+}
+
+/// Whether an error variant can be made from a problem. `unfilled` are the types that can't.
+fn is_convertible(variant: &Variant, unfilled: &BTreeSet<usize>) -> bool {
+    let is_required_header = |field: &Field| {
+        matches!(field.place, Place::Text(..)) && field.required && !field.ty.is_list()
+    };
+    let Some(body) = variant.body() else { return false };
+    if body.ty.nullable || variant.fields.iter().any(is_required_header) {
+        return false;
+    }
+    match body.ty.base {
+        Base::Named(id) => !unfilled.contains(&id),
+        _ => body.ty.is(STRING),
     }
 }
 
@@ -108,11 +133,11 @@ fn simplify(api: &mut Api, part: Part, reason: &str) -> bool {
         Part::Method(index) => {
             notes.add(&methods.remove(index).origin, format!("operation left out: {reason}"));
         }
-        Part::Parameter(index, position) => {
-            let method = &mut methods[index];
+        Part::Parameter { method, position } => {
+            let method = &mut methods[method];
             return simplify_field(&mut method.parameters, position, &method.origin, reason, notes);
         }
-        Part::Field(id, variant, position) => {
+        Part::Field { id, variant, position } => {
             let ty = &mut types[id];
             return simplify_field(
                 &mut ty.variants[variant].fields,
@@ -122,20 +147,30 @@ fn simplify(api: &mut Api, part: Part, reason: &str) -> bool {
                 notes,
             );
         }
-        Part::Variant(id, index) if types[id].kind.is_response() => {
-            let status = types[id].variants.remove(index).wire;
+        Part::Variant { id, variant } if types[id].kind.is_response() => {
+            let status = types[id].variants.remove(variant).wire;
             notes.add(&types[id].origin, format!("response {status} left out: {reason}"));
         }
-        Part::Type(id) | Part::Variant(id, _) => {
-            methods.iter_mut().for_each(|method| _ = method.error.take_if(|error| *error == id));
-            notes.add(&types[id].origin, format!("any JSON value: {reason}"));
-            types[id].variants.clear();
-            return std::mem::take(&mut types[id].kind) != Kind::Any;
+        Part::Type(id) | Part::Variant { id, .. } => {
+            for method in methods {
+                if method.error == Some(id) {
+                    method.error = None;
+                }
+            }
+            let ty = &mut types[id];
+            notes.add(&ty.origin, format!("any JSON value: {reason}"));
+            let was_any = ty.kind == Kind::Any;
+            ty.kind = Kind::Any;
+            ty.variants.clear();
+            return !was_any;
         }
     }
     true
 }
 
+/// Takes the first of these from a field that it still has: its example, its documented
+/// constraints, its default, its rules, its type. Removes the field if it has none of them. Returns
+/// whether anything changed.
 fn simplify_field(
     fields: &mut Vec<Field>,
     position: usize,
@@ -144,14 +179,19 @@ fn simplify_field(
     notes: &mut Notes,
 ) -> bool {
     let field = &mut fields[position];
+    if field.example.take().is_some() {
+        return true;
+    }
+    if !field.schema.is_empty() {
+        field.schema.clear();
+        return true;
+    }
+
     let origin =
         if field.wire.is_empty() { owner.to_owned() } else { format!("{owner} > {}", field.wire) };
     let is_json = field.place == Place::Json || field.place == Place::Whole("body".into());
     let is_text = matches!(field.place, Place::Text(..) | Place::QueryField | Place::Part);
-    let change = if field.example.take().is_some() || !std::mem::take(&mut field.schema).is_empty()
-    {
-        return true;
-    } else if field.default.take().is_some() {
+    let change = if field.default.take().is_some() {
         "default left out"
     } else if field.ty.has_rules() {
         field.ty.remove_rules();
@@ -167,8 +207,11 @@ fn simplify_field(
         return false;
     } else {
         fields.remove(position);
-        // The earlier steps didn't help.
-        notes.0.retain(|_, origins| !(origins.remove(&origin) && origins.is_empty()));
+        // The earlier steps didn't help, so their notes are removed.
+        notes.0.retain(|_, origins| {
+            origins.remove(&origin);
+            !origins.is_empty()
+        });
         "left out"
     };
     notes.add(&origin, format!("{change}: {reason}"));

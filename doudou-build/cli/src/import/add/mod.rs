@@ -7,6 +7,7 @@ mod names;
 mod site;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use serde_json::Value;
 
@@ -58,30 +59,31 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     if loaded.envelope.take_if(|envelope| !site.has_envelope(envelope)).is_some() {
         loaded.corrections.add("all operations", OTHER_ENVELOPE);
     }
+
     let builder = doudou_build::configure().openapi_version(openapi_version(&loaded.document));
     let name = &declared.model.name;
     let path = package.declarations().folder().join(ORIGINAL);
-    let mut earlier: Option<Value> = None;
-    if path.exists() {
-        earlier = Some(serde_json::from_str(&TextFile::read(&path)?.text).context(ORIGINAL)?);
-    }
+    let earlier = read_original(&path)?;
     let taken = site.taken(earlier.as_ref());
     let (mut api, code) = super::import(&loaded, name, Target::Service, builder, &taken)?;
     site.adapt(&mut api);
 
     let mut journal = Journal::new(package);
     let handlers = site.insert(&api, header, &mut journal)?;
-    // Another header than the remembered one is meant for these operations alone.
-    if let Some(header) = header.filter(|_| remembered.is_none()) {
+    // Only the first header is remembered. Another one is meant for these operations alone.
+    if remembered.is_none()
+        && let Some(header) = header
+    {
         journal.edit(&package.declarations().manifest_path, |file| {
             manifest::add_lines(file, "package.metadata.doudou", &token_header::metadata(header))
         })?;
     }
     add_dependencies(&code, &handlers, &mut journal)?;
-    let (original, known) = match earlier {
+    // The breaking changes that the service had before this import aren't reported again.
+    let (original, old_differences) = match earlier {
         Some(earlier) => {
-            let known = breaking_changes(&earlier.to_string(), &declared.document);
-            (merged(earlier, &loaded.document, &mut api.notes), known)
+            let old_differences = breaking_changes(&earlier.to_string(), &declared.document);
+            (merged(earlier, &loaded.document, &mut api.notes), old_differences)
         }
         None => (format!("{:#}\n", loaded.document), Vec::new()),
     };
@@ -90,7 +92,7 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     let extended = Declared::read(package.folder(), Some(name))
         .map_err(|failure| failure.help("no file was changed; remove the cause, then try again"))?;
     let mut differences = breaking_changes(&original, &Declared::only(&extended)?.document);
-    differences.retain(|difference| !known.contains(difference));
+    differences.retain(|difference| !old_differences.contains(difference));
     let report = report(&api, Some(&differences)).replacen(TITLE, "Added operations", 1);
     journal.edit(&package.folder().join(REPORT), |file| {
         if file.text.trim().is_empty() {
@@ -101,6 +103,7 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
         Ok(())
     })?;
     journal.commit();
+
     let is_baseline = declared.baseline.as_ref().is_some_and(|file| file.ends_with(ORIGINAL));
     if is_baseline && !differences.is_empty() {
         let original = tools::shell_word(&files::relative(&path, package.folder()));
@@ -113,6 +116,15 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
         output::note("run `doudou generate` to add the methods to the .proto file");
     }
     Ok(Outcome::Done)
+}
+
+/// Reads [`ORIGINAL`] from `path`. Returns `None` if nothing was imported yet.
+fn read_original(path: &Path) -> Result<Option<Value>> {
+    if !path.exists() {
+        return Ok(None);
+    }
+    let document: Value = serde_json::from_str(&TextFile::read(path)?.text).context(ORIGINAL)?;
+    Ok(Some(document))
 }
 
 fn has_operations(document: &Value) -> bool {

@@ -31,18 +31,14 @@ impl Site<'_> {
             }
             names.insert(name);
         }
+
         for name in taken.types.clone() {
-            // An earlier import has made way for the user's type, unless that was a schema's name.
-            let renamed = format!("{name}Model");
-            let is_imported = original.is_some_and(|original| {
-                let is_schema = original["components"]["schemas"].get(&renamed).is_some();
-                is_schema || !taken.types.contains(&renamed)
-            });
-            if !is_imported {
+            if !original.is_some_and(|original| is_imported(&name, original, &taken.types)) {
                 taken.types.remove(&name);
                 taken.reserved.insert(name);
             }
         }
+
         let viewers = self.modules_that_see_types();
         for viewer in &viewers {
             let in_scope = self.crates.trees[viewer.tree].names_in_scope(viewer.module);
@@ -113,8 +109,8 @@ impl Site<'_> {
         let meant = self.crates.resolve(self.home, &paths::split(path));
         let unbound = Definition::Extern(vec![name.to_owned()]);
         for scope in [self.home, self.scope] {
-            let found = self.crates.resolve(scope, &[name.to_owned()]);
-            if found != meant && found != unbound {
+            let resolved = self.crates.resolve(scope, &[name.to_owned()]);
+            if resolved != meant && resolved != unbound {
                 return path;
             }
         }
@@ -140,7 +136,8 @@ impl Site<'_> {
     /// `planned` has.
     pub(super) fn free_name(&self, wanted: &str, planned: &BTreeMap<String, Vec<usize>>) -> String {
         let parent = self.types_parent();
-        let types = self.crates.modules().into_iter().find(|own| self.crates.file(*own) == parent);
+        let types =
+            self.crates.modules().into_iter().find(|module| self.crates.file(*module) == parent);
         let mut name = wanted.to_owned();
         for number in 2.. {
             let is_free = self.crates.can_declare_module(self.scope, &name)
@@ -155,6 +152,16 @@ impl Site<'_> {
         }
         name
     }
+}
+
+/// Whether the type `name` among the project's `types` is from an earlier import of `original`.
+///
+/// If the user had a type of that name, the import called its own `…Model`. So such a type shows
+/// that `name` is the user's, unless it has the name of a schema itself.
+fn is_imported(name: &str, original: &Value, types: &BTreeSet<String>) -> bool {
+    let renamed = format!("{name}Model");
+    let is_schema = original["components"]["schemas"].get(&renamed).is_some();
+    is_schema || !types.contains(&renamed)
 }
 
 fn is_error_enum(item: &Item) -> bool {

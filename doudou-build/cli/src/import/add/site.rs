@@ -51,9 +51,9 @@ impl<'a> Site<'a> {
         let service = &declared.model;
         let mut crates = Crates::read(package)?;
         let (home, declaration) = crates.find_trait(service)?;
-        let mut found = implementations(&mut crates, home, service);
-        found.retain(|(_, block)| block.self_ty.to_token_stream().to_string() == "App");
-        let Some((scope, block)) = found.pop() else {
+        let mut blocks = implementations(&mut crates, home, service);
+        blocks.retain(|(_, block)| block.self_ty.to_token_stream().to_string() == "App");
+        let Some((scope, block)) = blocks.pop() else {
             return Err(failure!("{} has no `impl {} for App`", package.name, service.name)
                 .help("the new handlers take that type; `type App = …;` can stand for yours"));
         };
@@ -84,7 +84,7 @@ impl<'a> Site<'a> {
 
     /// Returns an attribute of the trait.
     fn attribute(&self, name: &str) -> Option<&Attribute> {
-        self.declaration.attrs.iter().find(|own| ends_with(own.path(), &[name]))
+        self.declaration.attrs.iter().find(|attribute| ends_with(attribute.path(), &[name]))
     }
 
     fn has(&self, attribute: &str) -> bool {
@@ -132,7 +132,8 @@ impl<'a> Site<'a> {
     ) -> Result<String> {
         let modules = self.new_modules(api);
         let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
-        // Documents often lack the authentication, so a silent one opens no method.
+        // Documents often lack the authentication. So if the trait has a `#[security]`, a method
+        // for which the document names none inherits that, instead of becoming public.
         let states_none = !self.has("security") && self.is_secured;
         let states_security = |method: &Method| !method.security.is_empty() || states_none;
         let Additions { declarations, mut calls, imports, mut handlers, types } =
@@ -146,11 +147,12 @@ impl<'a> Site<'a> {
                 *code = code.replace(path, &local);
             }
         }
-        let module = match &handlers[..] {
+        let types_module = match &handlers[..] {
             [(only, _)] => only.clone(),
             _ => self.free_name(UNTAGGED, &BTreeMap::new()),
         };
 
+        // Each insertion is an offset in the file and a text.
         let mut in_trait = vec![
             (self.start_of(self.home), self.missing_imports(self.home, &imports)),
             (self.declaration.brace_token.span.close().byte_range().start, declarations),
@@ -163,22 +165,24 @@ impl<'a> Site<'a> {
                 in_trait.push((start, "#[security(none)]\n".to_owned()));
             }
         }
-        let mut start = String::new();
+
+        let mut header_lines = String::new();
         for (name, text) in &handlers {
-            start.extend(["mod ", name, ";\n"]);
+            header_lines.extend(["mod ", name, ";\n"]);
             journal.write(&self.handlers_file(name), text)?;
         }
-        start.extend(["\n", &self.missing_imports(self.scope, &imports)]);
+        header_lines.extend(["\n", &self.missing_imports(self.scope, &imports)]);
         let in_implementation = vec![
-            (self.start_of(self.scope), start),
+            (self.start_of(self.scope), header_lines),
             (self.block.brace_token.span.close().byte_range().start, calls),
         ];
         journal.insert(vec![
             (self.crates.file(self.home), in_trait),
             (self.crates.file(self.scope), in_implementation),
         ])?;
+
         if let Some(types) = types {
-            self.add_types(&module, &types, journal)?;
+            self.add_types(&types_module, &types, journal)?;
         }
         Ok(handlers.into_iter().map(|(_, text)| text).collect())
     }
@@ -215,7 +219,7 @@ impl<'a> Site<'a> {
             return Ok(());
         }
         let mut items = self.crates.trees[root.tree].items(root.module).iter();
-        if items.any(|item| matches!(&**item, Item::Mod(own) if own.ident == name)) {
+        if items.any(|item| matches!(&**item, Item::Mod(module) if module.ident == name)) {
             return Err(failure!(
                 "the new handlers need `crate::{name}` to be that of the trait's crate"
             )
@@ -252,11 +256,19 @@ impl<'a> Site<'a> {
     /// Returns a `use` for each of these paths that a module lacks.
     fn missing_imports(&self, scope: Scope, paths: &[&str]) -> String {
         let tree = &self.crates.trees[scope.tree];
-        let is_missing = |path: &&&str| match path.rsplit("::").next() {
-            Some("*") => !self.crates.has_glob_of(scope, "types"),
-            name => !tree.names_in_scope(scope.module).any(|own| Some(own) == name),
-        };
-        paths.iter().filter(is_missing).flat_map(|path| ["use ", path, ";\n"]).collect()
+        let mut imports = String::new();
+        for &path in paths {
+            let name = path.rsplit("::").next().unwrap_or(path);
+            let is_imported = if name == "*" {
+                self.crates.has_glob_of(scope, "types")
+            } else {
+                tree.names_in_scope(scope.module).any(|in_scope| in_scope == name)
+            };
+            if !is_imported {
+                imports.extend(["use ", path, ";\n"]);
+            }
+        }
+        imports
     }
 
     /// Whether the trait's crate has a module `auth`.

@@ -1,6 +1,6 @@
 //! Chooses among the media types of a body, and translates request bodies.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::merged::{Merged, PROBLEMS};
 use super::objects::property_names;
@@ -26,6 +26,30 @@ pub(super) enum Encoding {
     Bytes,
 }
 
+impl Encoding {
+    /// Returns the encoding of a body with this media type and schema.
+    fn of(media_type: &str, merged: &Merged, site: &Site) -> Self {
+        if merged.is_binary() {
+            return Self::Bytes;
+        }
+        if media_type.ends_with("/json") || media_type.ends_with("+json") {
+            return Self::Json;
+        }
+        let has_fields = site.in_request && merged.kind() == "object" && merged.has("properties");
+        let is_text = media_type.starts_with("text/")
+            || media_type.ends_with("xml")
+            || media_type.ends_with("yaml");
+        match media_type {
+            MULTIPART if has_fields => Self::Multipart,
+            FORM if has_fields => Self::Form,
+            // The text of such a value is valid JSON.
+            "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => Self::Json,
+            _ if is_text && media_type != EVENTS => Self::Text,
+            _ => Self::Bytes,
+        }
+    }
+}
+
 /// The chosen representation of a body.
 pub(super) struct Content<'a> {
     pub(super) encoding: Encoding,
@@ -41,7 +65,8 @@ pub(super) struct Content<'a> {
 }
 
 impl Content<'_> {
-    /// Returns the place with the `body` attribute for these media types.
+    /// Returns the place with the `body` attribute for these media types. `kind` is the attribute's
+    /// first argument, such as `text`, or empty. The media type `default` needn't be stated.
     pub(super) fn place(&self, kind: &str, default: &str) -> Place {
         let media_types = match &self.media_types[..] {
             [only] if !self.parameters.is_empty() && !only.contains('*') => {
@@ -67,10 +92,11 @@ impl Content<'_> {
             self.media_types.len() > 1 || first.contains('*') || first.starts_with("multipart/");
         let is_declared =
             fields.iter().any(|field| field.wire.eq_ignore_ascii_case("content-type"));
-        (is_open && !is_declared && first != JSON).then(|| Field {
-            required: false,
-            ..Field::new("content-type", Place::Text("header", None), Type::plain(STRING))
-        })
+        if !is_open || is_declared || first == JSON {
+            return None;
+        }
+        let header = Field::new("content-type", Place::Text("header", None), Type::plain(STRING));
+        Some(Field { required: false, ..header })
     }
 }
 
@@ -92,112 +118,127 @@ impl<'a> Reader<'a> {
         site: &Site,
         offers: fn(&str) -> bool,
     ) -> Option<Content<'a>> {
-        let mut all = Vec::new();
+        let mut candidates = Vec::new();
         for (written, node) in members(&body["content"]) {
-            let mut name = written.split(';').next().unwrap_or_default().trim().to_lowercase();
-            if !offers(&name) {
-                continue;
+            let media_type = written.split(';').next().unwrap_or_default().trim().to_lowercase();
+            if offers(&media_type) {
+                candidates.push(self.candidate(media_type, written, node, site));
             }
-            let parameters = written.split(';').skip(1).map(str::trim);
-            let parameters = parameters.filter(|parameter| {
-                parameter.contains('=') && !parameter.to_lowercase().starts_with("charset")
-            });
-            let parameters = parameters.flat_map(|parameter| ["; ", parameter]).collect();
-            let mut merged = self.merger.of(&node["schema"]);
-            // OpenAPI 3.2 describes each item of a stream, and for events their framing.
-            if let Some(item) = node.get("itemSchema") {
-                merged = self.merger.of(item);
-                if let Some(data) = merged["properties"]["data"].get("contentSchema") {
-                    merged = self.merger.of(data);
-                }
-            }
-            let is_structured = !["string", "any"].contains(&merged.kind());
-            if name == "application/*+json" || name == "*/*" && is_structured {
-                name = JSON.to_owned();
-            }
-            let has_fields =
-                site.in_request && merged.kind() == "object" && merged.has("properties");
-            let encoding = match &*name {
-                _ if merged.is_binary() => Encoding::Bytes,
-                _ if name.ends_with("/json") || name.ends_with("+json") => Encoding::Json,
-                MULTIPART if has_fields => Encoding::Multipart,
-                FORM if has_fields => Encoding::Form,
-                "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => {
-                    Encoding::Json
-                }
-                EVENTS => Encoding::Bytes,
-                _ if name.starts_with("text/")
-                    || name.ends_with("xml")
-                    || name.ends_with("yaml") =>
-                {
-                    Encoding::Text
-                }
-                _ => Encoding::Bytes,
-            };
-            all.push(Content {
-                encoding,
-                media_types: vec![name],
-                parameters,
-                merged,
-                node,
-                files: Vec::new(),
-            });
         }
         // Beside a file, a JSON string is only a placeholder for its contents.
-        if all.iter().any(|content| content.merged.is_binary()) {
-            let strings = all.iter_mut().filter(|content| content.merged.kind() == "string");
-            strings.for_each(|content| content.encoding = Encoding::Bytes);
+        if candidates.iter().any(|content| content.merged.is_binary()) {
+            for content in &mut candidates {
+                if content.merged.kind() == "string" {
+                    content.encoding = Encoding::Bytes;
+                }
+            }
         }
-        let has_files = all.iter().any(|content| {
+        self.sort_by_preference(&mut candidates);
+
+        let mut candidates = candidates.into_iter();
+        let mut chosen = candidates.next()?;
+        for other in candidates {
+            self.add_or_leave_out(&mut chosen, other, site);
+        }
+        Some(chosen)
+    }
+
+    /// Reads one media type of a body. `written` is its key in the document, with its parameters.
+    fn candidate(
+        &mut self,
+        mut media_type: String,
+        written: &str,
+        node: &'a Value,
+        site: &Site,
+    ) -> Content<'a> {
+        let mut parameters = String::new();
+        for parameter in written.split(';').skip(1).map(str::trim) {
+            if parameter.contains('=') && !parameter.to_lowercase().starts_with("charset") {
+                parameters.extend(["; ", parameter]);
+            }
+        }
+
+        let mut merged = self.merger.of(&node["schema"]);
+        // OpenAPI 3.2 describes each item of a stream, and for events their framing.
+        if let Some(item) = node.get("itemSchema") {
+            merged = self.merger.of(item);
+            if let Some(data) = merged["properties"]["data"].get("contentSchema") {
+                merged = self.merger.of(data);
+            }
+        }
+
+        let is_structured = !["string", "any"].contains(&merged.kind());
+        if media_type == "application/*+json" || media_type == "*/*" && is_structured {
+            media_type = JSON.to_owned();
+        }
+        Content {
+            encoding: Encoding::of(&media_type, &merged, site),
+            media_types: vec![media_type],
+            parameters,
+            merged,
+            node,
+            files: Vec::new(),
+        }
+    }
+
+    /// Sorts representations by their [`Encoding`], with `application/json` before other JSON.
+    fn sort_by_preference(&mut self, candidates: &mut [Content<'_>]) {
+        let has_files = candidates.iter().any(|content| {
             content.encoding == Encoding::Multipart
                 && property_names(&content.merged)
                     .iter()
                     .any(|name| self.upload(content, name).is_some())
         });
-        all.sort_by_key(|content| {
-            // Without a file, a urlencoded form is the simpler one.
-            let is_plain = content.encoding == Encoding::Multipart && !has_files;
-            (
-                if is_plain { Encoding::Form } else { content.encoding },
-                is_plain,
-                content.media_types != [JSON],
-            )
+        candidates.sort_by_key(|content| {
+            // Without a file, a urlencoded form is the simpler one, so multipart comes after it.
+            let is_needless_multipart = content.encoding == Encoding::Multipart && !has_files;
+            let rank = if is_needless_multipart { Encoding::Form } else { content.encoding };
+            (rank, is_needless_multipart, content.media_types != [JSON])
         });
-        let mut all = all.into_iter();
-        let mut chosen = all.next()?;
-        for mut other in all {
-            let name = other.media_types.remove(0);
-            let is_same_json =
-                other.encoding == Encoding::Json && other.merged.keywords == chosen.merged.keywords;
-            if chosen.media_types.contains(&name) {
-                if other.merged.keywords != chosen.merged.keywords {
-                    self.note(site, format!("media type left out: `{name}{}`", other.parameters));
-                }
-                continue;
+    }
+
+    /// Adds the media type of `other` to the `chosen` representation if one Rust value can stand
+    /// for both. Otherwise notes that it is left out.
+    fn add_or_leave_out(&mut self, chosen: &mut Content<'_>, mut other: Content<'_>, site: &Site) {
+        let name = other.media_types.remove(0);
+        let has_same_schema = other.merged.keywords == chosen.merged.keywords;
+        if chosen.media_types.contains(&name) {
+            if !has_same_schema {
+                self.note(site, format!("media type left out: `{name}{}`", other.parameters));
             }
-            let is_form = site.in_request && [FORM, MULTIPART].contains(&&*name);
-            if is_form && let Some(files) = self.files_beside(&chosen, &other, &name) {
-                // Without files, a client has no use for a second way to send the same value.
-                chosen.media_types.extend((self.is_service() || !files.is_empty()).then_some(name));
-                chosen.files.extend(files);
-            } else if chosen.encoding == Encoding::Form
-                && name == MULTIPART
-                && has_same_fields(&chosen, &other)
-                || site.in_request && is_unlabelled_json(&chosen, &other, &name)
-            {
-                chosen.media_types.extend(self.is_service().then_some(name));
-            } else if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
-                chosen.encoding = other.encoding;
-                chosen.media_types.push(name);
-            } else {
-                let side = if site.in_request { "request" } else { "response" };
-                self.note(
-                    site,
-                    format!("media type left out: `{name}` as a second format of a {side}"),
-                );
-            }
+            return;
         }
-        Some(chosen)
+
+        let is_form = site.in_request && [FORM, MULTIPART].contains(&&*name);
+        if is_form && let Some(files) = self.files_beside(chosen, &other, &name) {
+            // Without files, a client has no use for a second way to send the same value.
+            if self.is_service() || !files.is_empty() {
+                chosen.media_types.push(name);
+            }
+            chosen.files.extend(files);
+            return;
+        }
+
+        let is_same_form = chosen.encoding == Encoding::Form
+            && name == MULTIPART
+            && has_same_fields(chosen, &other);
+        if is_same_form || site.in_request && is_unlabelled_json(chosen, &other, &name) {
+            if self.is_service() {
+                chosen.media_types.push(name);
+            }
+            return;
+        }
+
+        let is_unparsed = matches!(chosen.encoding, Encoding::Text | Encoding::Bytes);
+        let is_same_json = other.encoding == Encoding::Json && has_same_schema;
+        if is_unparsed || is_same_json && site.in_request {
+            chosen.encoding = other.encoding;
+            chosen.media_types.push(name);
+            return;
+        }
+
+        let side = if site.in_request { "request" } else { "response" };
+        self.note(site, format!("media type left out: `{name}` as a second format of a {side}"));
     }
 
     /// Returns the files of a form whose other fields are the object of a JSON body, if they are.
@@ -223,22 +264,8 @@ impl<'a> Reader<'a> {
                 });
             }
         }
-        let [one, other] = [json, form].map(|content| {
-            let mut keywords = (*content.merged.keywords).clone();
-            let is_kept = |name: &str| files.iter().all(|file| file.wire != name);
-            let properties =
-                members(&content.merged["properties"]).filter(|property| is_kept(property.0));
-            let required =
-                items(&content.merged["required"]).iter().filter(|name| is_kept(text(name)));
-            keywords.insert(
-                "properties".into(),
-                properties.map(|property| (property.0, property.1.clone())).collect(),
-            );
-            keywords.insert("required".into(), required.cloned().collect());
-            keywords.remove("type");
-            keywords
-        });
-        (one == other).then_some(files)
+        let has_same_object = without_files(json, &files) == without_files(form, &files);
+        if has_same_object { Some(files) } else { None }
     }
 
     /// Notes that the schema of a text or binary body isn't applied.
@@ -264,12 +291,12 @@ impl<'a> Reader<'a> {
                 return self.form(&content, required, method, &operation.site);
             }
             Encoding::Json => {
-                let ty = self.merged_type(&content.merged, site);
-                // A plain `Option` would make the body optional.
-                (
-                    content.place("", JSON),
-                    if ty.nullable && required { self.newtype(ty, site) } else { ty },
-                )
+                let mut ty = self.merged_type(&content.merged, site);
+                if ty.nullable && required {
+                    // A plain `Option` would make the body optional.
+                    ty = self.newtype(ty, site);
+                }
+                (content.place("", JSON), ty)
             }
             Encoding::Text => (content.place("text", "text/plain"), Type::plain(STRING)),
             Encoding::Bytes => {
@@ -285,6 +312,7 @@ impl<'a> Reader<'a> {
         method.parameters.extend(content.files);
     }
 
+    /// Adds the fields of a urlencoded or multipart form to the parameters of a method.
     fn form(&mut self, content: &Content<'_>, is_required: bool, method: &mut Method, site: &Site) {
         let is_multipart = content.encoding == Encoding::Multipart;
         let start = method.parameters.len();
@@ -293,6 +321,7 @@ impl<'a> Reader<'a> {
         if others.is_object() || *others == true || content.merged.has("patternProperties") {
             self.note(site, "left out: the fields of a form that have no fixed name");
         }
+
         for name in property_names(&content.merged) {
             let schema = &content.merged["properties"][name];
             let required = is_required && content.merged.requires(name);
@@ -305,48 +334,64 @@ impl<'a> Reader<'a> {
             } else {
                 merged.clone()
             };
-            let upload = self.upload(content, name).filter(|_| is_multipart);
-            let is_json = is_multipart
-                && upload.is_none()
-                && value.kind() != "any"
-                && !self.is_scalar(&value, 0);
-            has_files |= upload.is_some();
+            let upload = self.upload(content, name);
             let options = &content.node["encoding"][name];
-            if let Some(declared) = options["contentType"]
-                .as_str()
-                .filter(|content_type| is_json && !content_type.contains("json"))
-            {
-                self.note(&site.member(name), format!("a part is JSON instead of `{declared}`"));
-            }
-            if is_multipart && members(&options["headers"]).next().is_some() {
-                self.note(&site.member(name), "left out: the headers of a part");
-            }
-            if let Some(ty) =
-                upload.or_else(|| is_json.then(|| self.merged_type(&merged, &site.member(name))))
-            {
-                let docs = text(&merged["description"]).to_owned();
-                let place = Place::Text("form", None);
-                let ty = Type { nullable: !required && is_json, ..ty };
-                method.parameters.push(Field { required, docs, ..Field::new(name, place, ty) });
-            } else if is_multipart && merged.kind() == "array" && options["explode"] == false {
-                self.note(
-                    &site.member(name),
-                    "one unparsed text instead of a list with separators in one part",
-                );
-                let field = Field::new(name, Place::Text("form", None), Type::plain(STRING));
-                method.parameters.push(Field { required, ..field });
+            let parameter = Parameter { name, place: "form", schema, required, options };
+            if is_multipart {
+                has_files |= upload.is_some();
+                method
+                    .parameters
+                    .extend(self.part_fields(parameter, &merged, &value, upload, site));
             } else {
-                let options = if is_multipart { &Value::Null } else { options };
-                let parameter = Parameter { name, place: "form", schema, required, options };
                 method.parameters.extend(self.text_fields(parameter, site));
             }
         }
+
         let is_grouped = self.is_service() && self.group_form(content, start, method, site);
         if is_multipart && !is_grouped && !(has_files && is_required) {
-            method.parameters[start..]
-                .iter_mut()
-                .for_each(|parameter| parameter.place = Place::Part);
+            for parameter in &mut method.parameters[start..] {
+                parameter.place = Place::Part;
+            }
         }
+    }
+
+    /// Returns the fields for a part of a multipart form. `merged` is the part's schema. `value` is
+    /// that of its items if it is a list, or else the same. `upload` is its type if it has files.
+    fn part_fields(
+        &mut self,
+        part: Parameter<'_>,
+        merged: &Merged,
+        value: &Merged,
+        upload: Option<Type>,
+        site: &Site,
+    ) -> Vec<Field> {
+        let Parameter { name, required, options, .. } = part;
+        let part_site = &site.member(name);
+        let is_json = upload.is_none() && value.kind() != "any" && !self.is_scalar(value, 0);
+        if is_json
+            && let Some(declared) = options["contentType"].as_str()
+            && !declared.contains("json")
+        {
+            self.note(part_site, format!("a part is JSON instead of `{declared}`"));
+        }
+        if members(&options["headers"]).next().is_some() {
+            self.note(part_site, "left out: the headers of a part");
+        }
+
+        let place = Place::Text("form", None);
+        let docs = text(&merged["description"]).to_owned();
+        if let Some(ty) = upload {
+            return vec![Field { required, docs, ..Field::new(name, place, ty) }];
+        }
+        if is_json {
+            let ty = Type { nullable: !required, ..self.merged_type(merged, part_site) };
+            return vec![Field { required, docs, ..Field::new(name, place, ty) }];
+        }
+        if merged.kind() == "array" && options["explode"] == false {
+            self.note(part_site, "one unparsed text instead of a list with separators in one part");
+            return vec![Field { required, ..Field::new(name, place, Type::plain(STRING)) }];
+        }
+        self.text_fields(Parameter { options: &Value::Null, ..part }, site)
     }
 
     /// Replaces many form fields, from the parameter `start` on, by a struct. Files stay parameters.
@@ -364,13 +409,14 @@ impl<'a> Reader<'a> {
         };
         let fields = &method.parameters[start..];
         // Only a struct can have two media types, and only parameters are read from a query string.
-        if content.media_types.len() == 1
-            && fields.iter().filter(|field| is_value(field)).count() < GROUP_FROM
-            || content.node[ALSO_IN_QUERY] == true
-            || fields.iter().any(|field| field.place != Place::Text("form", None))
-        {
+        let wants_struct = content.media_types.len() > 1
+            || fields.iter().filter(|field| is_value(field)).count() >= GROUP_FROM;
+        let needs_parameters = content.node[ALSO_IN_QUERY] == true
+            || fields.iter().any(|field| field.place != Place::Text("form", None));
+        if !wants_struct || needs_parameters {
             return false;
         }
+
         let fields = method.parameters.extract_if(start.., |parameter| is_value(parameter));
         let fields = fields.map(|field| Field { place: Place::QueryField, ..field }).collect();
         let (id, _) = self.declare(format!("form of {}", site.origin), &site.part("Form"));
@@ -401,23 +447,41 @@ impl<'a> Reader<'a> {
                     || kind == "string" && is_raw && schema.keywords.len() == 1
             }
         };
+
         let merged = self.merger.of(form.merged["properties"].get(name)?);
-        let variants = match merged.kind() {
-            "union" => self
-                .alternatives(&merged)
-                .into_iter()
-                .map(|alternative| alternative.merged)
-                .collect(),
-            _ => vec![merged],
+        let variants: Vec<Merged> = if merged.kind() == "union" {
+            self.alternatives(&merged).into_iter().map(|alternative| alternative.merged).collect()
+        } else {
+            vec![merged]
         };
-        if variants
-            .iter()
-            .any(|variant| variant.kind() == "array" && is_file(&self.merger.of(&variant["items"])))
-        {
-            return Some(Base::List(Type::plain(UPLOAD).into()).into());
+        for variant in &variants {
+            if variant.kind() == "array" && is_file(&self.merger.of(&variant["items"])) {
+                return Some(Base::List(Type::plain(UPLOAD).into()).into());
+            }
         }
-        variants.iter().any(is_file).then(|| Type::plain(UPLOAD))
+        if variants.iter().any(is_file) { Some(Type::plain(UPLOAD)) } else { None }
     }
+}
+
+/// Returns the keywords of a body's object for a comparison: without `type`, and without the
+/// properties that are among `files`.
+fn without_files(content: &Content<'_>, files: &[Field]) -> Map<String, Value> {
+    let is_kept = |name: &str| files.iter().all(|file| file.wire != name);
+    let properties: Value = members(&content.merged["properties"])
+        .filter(|(name, _)| is_kept(name))
+        .map(|(name, schema)| (name, schema.clone()))
+        .collect();
+    let required: Value = items(&content.merged["required"])
+        .iter()
+        .filter(|name| is_kept(text(name)))
+        .cloned()
+        .collect();
+
+    let mut keywords = (*content.merged.keywords).clone();
+    keywords.insert("properties".into(), properties);
+    keywords.insert("required".into(), required);
+    keywords.remove("type");
+    keywords
 }
 
 /// Whether a media type that has no syntax of its own carries the object or list of a JSON body.
@@ -429,8 +493,7 @@ fn is_unlabelled_json(json: &Content<'_>, other: &Content<'_>, name: &str) -> bo
 }
 
 fn has_default_styles(form: &Content<'_>) -> bool {
-    let mut all = members(&form.node["encoding"]).map(|member| member.1);
-    all.all(|encoding| {
+    members(&form.node["encoding"]).all(|(_, encoding)| {
         encoding["explode"] != false && (encoding["style"].is_null() || encoding["style"] == "form")
     })
 }

@@ -15,16 +15,21 @@ pub(super) struct OneWay<'a> {
 
 impl<'a> OneWay<'a> {
     pub(super) fn new(document: &'a Value) -> Self {
-        let mut all = BTreeSet::new();
+        let mut all_references = BTreeSet::new();
+        scan(document, document, &mut all_references);
+
+        // Start at the schemas that have such a property themselves, and go on to their users.
         let mut roots = Vec::new();
         let mut users: HashMap<&str, Vec<&str>> = HashMap::new();
-        scan(document, document, &mut all);
-        for reference in all {
+        for reference in all_references {
+            let Some(target) = find(document, reference) else { continue };
             let mut parts = BTreeSet::new();
-            if find(document, reference).is_some_and(|target| scan(document, target, &mut parts)) {
+            if scan(document, target, &mut parts) {
                 roots.push(reference);
             }
-            parts.into_iter().for_each(|part| users.entry(part).or_default().push(reference));
+            for part in parts {
+                users.entry(part).or_default().push(reference);
+            }
         }
         let references = reachable(roots, |part| users.get(part).into_iter().flatten().copied());
         Self { document, references }
@@ -40,11 +45,11 @@ impl<'a> OneWay<'a> {
 /// Collects the references in a value. Returns whether it has a required one-way property itself.
 fn scan<'a>(document: &Value, value: &'a Value, references: &mut BTreeSet<&'a str>) -> bool {
     references.extend(value["$ref"].as_str());
-    let mut found = requires_one_way(document, value);
-    for part in members(value).map(|member| member.1).chain(items(value)) {
-        found |= scan(document, part, references);
+    let mut is_one_way = requires_one_way(document, value);
+    for part in members(value).map(|(_, member)| member).chain(items(value)) {
+        is_one_way |= scan(document, part, references);
     }
-    found
+    is_one_way
 }
 
 fn requires_one_way(document: &Value, schema: &Value) -> bool {
@@ -65,8 +70,11 @@ fn layers<'a>(document: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let mut followed = BTreeSet::new();
     let mut layers = Vec::new();
     while let Some(layer) = pending.pop() {
-        let reference = layer["$ref"].as_str().filter(|reference| followed.insert(*reference));
-        pending.extend(reference.and_then(|reference| find(document, reference)));
+        if let Some(reference) = layer["$ref"].as_str()
+            && followed.insert(reference)
+        {
+            pending.extend(find(document, reference));
+        }
         pending.extend(items(&layer["allOf"]));
         for variants in [items(&layer["anyOf"]), items(&layer["oneOf"])] {
             if variants.iter().filter(|variant| variant["type"] != "null").count() == 1 {

@@ -27,12 +27,13 @@ const ERRORS: &str = "its errors have no enum, because the document doesn't show
 pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<Envelope> {
     let mut merger = Merger::new(document);
     let Bodies { results, errors } = Bodies::of(document, author, &mut merger);
-    let exact = results.iter().filter(|body| members(&body["properties"]).count() == 3);
-    let (keys, _) = most_frequent(exact.filter_map(keys_of))?;
+    let with_three_keys = results.iter().filter(|body| members(&body["properties"]).count() == 3);
+    let (keys, _) = most_frequent(with_three_keys.filter_map(keys_of))?;
     let has_keys = |body: &&Merged| has_only(body, &keys);
     if results.iter().filter(has_keys).count() * 2 <= results.len() {
         return None;
     }
+
     let sample = results.iter().find(has_keys)?;
     let code = merger.of(&sample["properties"][&keys.code]);
     let message = merger.of(&sample["properties"][keys.message.as_ref()?]);
@@ -40,16 +41,21 @@ pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<E
     if code.has("enum") {
         return None;
     }
-    // An example that looks like the status of an error isn't the code of success.
-    let example = Some(&code["example"]).filter(|example| !is_error_status(example));
+
+    // An example that looks like the status of an error isn't the code of success, and then the
+    // message's example isn't used either.
+    let (example, success_message) = if is_error_status(&code["example"]) {
+        (&Value::Null, None)
+    } else {
+        (&code["example"], message["example"].as_str())
+    };
     let usual_code = if author == Author::Spring { 200 } else { 0 };
-    let number = example.and_then(as_integer).unwrap_or(usual_code);
+    let number = as_integer(example).unwrap_or(usual_code);
     let success_code = match (code.kind(), example) {
-        ("string", Some(Value::String(example))) => json!(example),
+        ("string", Value::String(example)) => json!(example),
         ("string", _) => json!(number.to_string()),
         _ => json!(number),
     };
-    let success_message = example.and(message["example"].as_str());
     Some(Envelope {
         success_message: Some(success_message.unwrap_or("success").to_owned()),
         sends_errors_as_ok: !errors.iter().any(|body| has_keys(&body)),
@@ -110,7 +116,7 @@ pub(in crate::import) fn allow_null_data(document: &mut Value, keys: &EnvelopeKe
         let Some(properties) = schema.get_mut("properties") else { return };
         let is_envelope =
             role == Role::Response && (is_inline || properties.get(&keys.code).is_some());
-        if let Some(data) = properties.get_mut(&keys.data).filter(|_| is_envelope) {
+        if is_envelope && let Some(data) = properties.get_mut(&keys.data) {
             allow_null(data, is_3_0);
         }
     });
@@ -177,7 +183,9 @@ impl<'a> Reader<'a> {
         let body = json_body(self.document, response, &mut self.merger)?;
         let keys = &self.api.envelope.as_ref()?.keys;
         let has_headers = members(&response["headers"]).next().is_some();
-        let fits = has_only(&body, keys) && !has_headers && !status.ends_with(['x', 'X']);
-        fits.then(|| (&**status, body["properties"].get(&keys.data).cloned()))
+        if !has_only(&body, keys) || has_headers || status.ends_with(['x', 'X']) {
+            return None;
+        }
+        Some((status.as_str(), body["properties"].get(&keys.data).cloned()))
     }
 }

@@ -83,6 +83,14 @@ impl Merged {
         (*self.keywords).clone().into()
     }
 
+    /// Returns a `$ref` to this schema if it has a reference, and otherwise its keywords.
+    pub(super) fn reference_or_schema(&self) -> Value {
+        match &self.reference {
+            Some(reference) => json!({ "$ref": reference }),
+            None => self.schema(),
+        }
+    }
+
     pub(super) fn requires(&self, name: &str) -> bool {
         items(&self["required"]).iter().any(|required| required == name)
     }
@@ -114,7 +122,10 @@ impl Merged {
 
     /// Restricts this schema to the values that `other` allows too. `other` wins a conflict.
     fn merge(&mut self, other: Self) {
-        self.null = self.null.into_iter().chain(other.null).min();
+        self.null = match (self.null, other.null) {
+            (Some(allows_null), Some(other_allows_null)) => Some(allows_null && other_allows_null),
+            (specified, None) | (None, specified) => specified,
+        };
         self.annotations.extend(other.annotations);
         if self.keywords.is_empty() {
             self.keywords = other.keywords;
@@ -122,15 +133,19 @@ impl Merged {
             return;
         }
         for (name, new) in &*other.keywords {
-            let joined =
-                self.keywords.get(name).map_or(Some(new.clone()), |old| both(name, old, new));
+            let joined = match self.keywords.get(name) {
+                Some(old) => both(name, old, new),
+                None => Some(new.clone()),
+            };
             let (name, joined) = match joined {
                 Some(joined) => (&**name, joined),
                 None => (PROBLEMS, json!([format!("only the first of several `{name}` applies")])),
             };
             if self[name] != joined {
                 self.edit().insert(name.to_owned(), joined);
-                self.reference.take_if(|_| name != "type");
+                if name != "type" {
+                    self.reference = None;
+                }
             }
         }
     }
@@ -140,8 +155,10 @@ impl Merged {
 pub(super) fn all_of(one: &Value, other: &Value) -> Value {
     let mut parts: Vec<&Value> = Vec::new();
     for schema in [one, other] {
-        let is_bare = members(schema).count() == 1 && schema["allOf"].is_array();
-        for part in if is_bare { items(&schema["allOf"]) } else { std::slice::from_ref(schema) } {
+        let is_only_all_of = members(schema).count() == 1 && schema["allOf"].is_array();
+        let flattened =
+            if is_only_all_of { items(&schema["allOf"]) } else { std::slice::from_ref(schema) };
+        for part in flattened {
             if !parts.contains(&part) {
                 parts.push(part);
             }
@@ -169,11 +186,11 @@ fn both(keyword: &str, old: &Value, new: &Value) -> Option<Value> {
         "properties" => {
             let mut joined = old.as_object()?.clone();
             for (name, new) in members(new) {
-                let other = old.get(name).filter(|old| *old != new);
-                joined.insert(
-                    name.clone(),
-                    other.map_or_else(|| new.clone(), |old| all_of(old, new)),
-                );
+                let property = match old.get(name) {
+                    Some(old) if old != new => all_of(old, new),
+                    _ => new.clone(),
+                };
+                joined.insert(name.clone(), property);
             }
             joined.into()
         }
@@ -192,6 +209,7 @@ fn both(keyword: &str, old: &Value, new: &Value) -> Option<Value> {
 /// Merges schemas, each referenced one only once.
 pub(super) struct Merger<'a> {
     document: &'a Value,
+    /// The merged targets of references. One that is still being merged has no `reference` yet.
     known: HashMap<String, Merged>,
     depth: usize,
 }
@@ -213,31 +231,34 @@ impl<'a> Merger<'a> {
         // OpenAPI 3.0 ignores the siblings of a reference. Those that only add meaning are kept.
         if schema["$ref"].is_string()
             && text(&self.document["openapi"]).starts_with("3.0")
-            && members(schema).any(|member| is_ignored(member.0))
+            && members(schema).any(|(name, _)| is_ignored(name))
         {
-            let kept = members(schema).filter(|member| !is_ignored(member.0));
+            let kept = members(schema).filter(|(name, _)| !is_ignored(name));
             return self.of(&kept.map(|(name, value)| (name, value.clone())).collect());
         }
-        let mut merged =
-            schema["$ref"].as_str().map(|reference| self.referenced(reference)).unwrap_or_default();
+
+        let mut merged = match schema["$ref"].as_str() {
+            Some(reference) => self.referenced(reference),
+            None => Merged::default(),
+        };
         for part in items(&schema["allOf"]) {
             merged.merge(self.of(part));
         }
-        let own = own(schema);
-        let mut nullable = own.null == Some(true);
+        let direct = direct_keywords(schema);
+        let mut nullable = direct.null == Some(true);
         for keyword in ["oneOf", "anyOf"] {
             let (nulls, variants): (Vec<_>, Vec<_>) =
                 items(&schema[keyword]).iter().partition(|variant| is_null(variant));
             nullable |= !nulls.is_empty();
             match variants[..] {
                 [] => {}
-                [only] if !self.is_open(only) && schema["discriminator"].is_null() => {
+                [only] if !self.is_being_merged(only) && schema["discriminator"].is_null() => {
                     merged.merge(self.of(only));
                 }
                 _ => merged.merge(union(&variants, keyword == "anyOf")),
             }
         }
-        merged.merge(own);
+        merged.merge(direct);
         if nullable {
             merged.null = Some(true);
         }
@@ -245,7 +266,7 @@ impl<'a> Merger<'a> {
     }
 
     /// Whether a schema refers to one that is being merged.
-    fn is_open(&self, schema: &Value) -> bool {
+    fn is_being_merged(&self, schema: &Value) -> bool {
         self.known.get(text(&schema["$ref"])).is_some_and(|merged| merged.reference.is_none())
     }
 
@@ -253,14 +274,18 @@ impl<'a> Merger<'a> {
         if let Some(known) = self.known.get(reference) {
             return known.clone();
         }
-        let broken = own(&json!({ PROBLEMS: [unresolved(self.document, reference)] }));
-        let Some(target) = find(self.document, reference).filter(|_| self.depth < MAX_DEPTH) else {
+        let broken = direct_keywords(&json!({ PROBLEMS: [unresolved(self.document, reference)] }));
+        if self.depth >= MAX_DEPTH {
             return broken;
-        };
+        }
+        let Some(target) = find(self.document, reference) else { return broken };
+
+        // A cycle that returns to this reference finds the broken schema, and ends.
         self.known.insert(reference.to_owned(), broken);
         self.depth += 1;
         let mut merged = self.of(target);
         self.depth -= 1;
+
         // A subtype inherits its parent's list of subtypes, which includes itself.
         if target["allOf"].is_array() {
             if items(&merged["oneOf"]).iter().any(|variant| variant["$ref"] == reference) {
@@ -280,30 +305,20 @@ impl<'a> Merger<'a> {
 }
 
 /// Merges a schema without its `$ref`, `allOf`, `anyOf` and `oneOf`.
-fn own(schema: &Value) -> Merged {
-    let pick = |lists: &[&[&str]]| -> Map<String, Value> {
-        let picked =
-            members(schema).filter(|member| lists.iter().any(|list| list.contains(&&**member.0)));
-        picked.map(|(name, value)| (name.clone(), value.clone())).collect()
-    };
-    let mut keywords = pick(&[CONSTRAINTS, UNCHECKED, &[INCLUSIVE, LABELS, PROBLEMS]]);
+fn direct_keywords(schema: &Value) -> Merged {
+    let mut keywords = pick(schema, &[CONSTRAINTS, UNCHECKED, &[INCLUSIVE, LABELS, PROBLEMS]]);
     let mut set = |name: &str, value: Value| keywords.insert(name.to_owned(), value);
     let listed = schema.get("const").map_or(items(&schema["enum"]), std::slice::from_ref);
-    let values: Vec<_> = listed.iter().filter(|value| !value.is_null()).collect();
-    let mut types: Vec<&str> = match &schema["type"] {
-        Value::String(name) => vec![name],
-        // YAML reads an unquoted `null` as a value.
-        Value::Array(names) => names.iter().map(|name| name.as_str().unwrap_or("null")).collect(),
-        _ => listed.iter().map(type_of).collect(),
-    };
-    types.sort_unstable();
-    types.dedup();
+
+    let types = type_names(schema, listed);
     let nullable =
         types.contains(&"null") || schema["nullable"] == true || schema["x-nullable"] == true;
-    let null = (nullable || !types.is_empty()).then_some(nullable);
+    let null = if nullable || !types.is_empty() { Some(nullable) } else { None };
     if !types.is_empty() {
         set("type", types.into_iter().filter(|ty| *ty != "null").collect());
     }
+
+    let values: Vec<_> = listed.iter().filter(|value| !value.is_null()).collect();
     if !listed.is_empty() {
         set("enum", json!(values));
     }
@@ -316,6 +331,7 @@ fn own(schema: &Value) -> Merged {
             named.map(|(value, name)| (spelled(value), json!({ "title": name }))).collect(),
         );
     }
+
     if !items(&schema["required"]).is_empty() {
         set("required", schema["required"].clone());
     }
@@ -326,13 +342,37 @@ fn own(schema: &Value) -> Merged {
     if let Some(rest) = schema.get("unevaluatedProperties") {
         set("additionalProperties", rest.clone());
     }
+
+    // Keywords that are empty or always hold are treated as absent.
     keywords.retain(|name, value| match &**name {
         "propertyNames" => *value != json!({"type": "string"}),
         "properties" => members(value).next().is_some(),
         "enum" => !values.is_empty(),
         _ => !value.is_null(),
     });
-    Merged { reference: None, null, keywords: keywords.into(), annotations: pick(&[ANNOTATIONS]) }
+    let annotations = pick(schema, &[ANNOTATIONS]);
+    Merged { reference: None, null, keywords: keywords.into(), annotations }
+}
+
+/// Copies the keywords of a schema that are in one of the `lists`.
+fn pick(schema: &Value, lists: &[&[&str]]) -> Map<String, Value> {
+    members(schema)
+        .filter(|(name, _)| lists.iter().any(|list| list.contains(&name.as_str())))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
+}
+
+/// Returns a schema's distinct JSON types. Without `type`, they are those of the `listed` values.
+fn type_names<'a>(schema: &'a Value, listed: &[Value]) -> Vec<&'a str> {
+    let mut types: Vec<&str> = match &schema["type"] {
+        Value::String(name) => vec![name],
+        // YAML reads an unquoted `null` as a value.
+        Value::Array(names) => names.iter().map(|name| name.as_str().unwrap_or("null")).collect(),
+        _ => listed.iter().map(type_of).collect(),
+    };
+    types.sort_unstable();
+    types.dedup();
+    types
 }
 
 /// Merges a union. Its variants that only list values become one enum.
@@ -342,21 +382,28 @@ fn union(variants: &[&Value], is_inclusive: bool) -> Merged {
         .partition(|variant| variant.get("const").is_some() || variant["enum"].is_array());
     let mut values = Vec::new();
     let mut labels = Map::new();
-    for variant in listed.into_iter().map(own) {
+    for variant in listed.into_iter().map(direct_keywords) {
         if let [only] = items(&variant["enum"]) {
             labels.insert(spelled(only), variant.annotations.clone().into());
         }
         values.extend_from_slice(items(&variant["enum"]));
-        values.extend(variant.null.filter(|null| *null).map(|_| Value::Null));
+        if variant.null == Some(true) {
+            values.push(Value::Null);
+        }
     }
     let joined = json!({ "enum": values, LABELS: labels });
     if others.is_empty() {
-        return own(&joined);
+        return direct_keywords(&joined);
     }
-    others.extend((!values.is_empty()).then_some(&joined));
+
+    if !values.is_empty() {
+        others.push(&joined);
+    }
     let mut merged = Merged::default();
     merged.edit().insert("oneOf".to_owned(), json!(others));
-    merged.edit().extend(is_inclusive.then(|| (INCLUSIVE.to_owned(), true.into())));
+    if is_inclusive {
+        merged.edit().insert(INCLUSIVE.to_owned(), true.into());
+    }
     merged
 }
 

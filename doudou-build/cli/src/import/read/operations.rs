@@ -23,22 +23,11 @@ pub(super) struct Operation<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn operations(&mut self) {
         for (path, item) in
-            members(&self.document["paths"]).filter(|member| !member.0.starts_with("x-"))
+            members(&self.document["paths"]).filter(|(path, _)| !path.starts_with("x-"))
         {
             let site = Site::new(String::new(), path, true);
             let Some(item) = self.resolve(item, &site) else { continue };
-            let others = members(&item["additionalOperations"]).map(|member| &**member.0);
-            let unknown = members(item).filter(|(name, node)| {
-                *name == "query" || !VERBS.contains(&name.as_str()) && node["responses"].is_object()
-            });
-            for verb in others.chain(unknown.map(|member| &**member.0)) {
-                let note = if VERBS.contains(&&*verb.to_lowercase()) {
-                    "operation left out: write its HTTP method in lower case"
-                } else {
-                    "operation left out: a service can't declare this HTTP method"
-                };
-                self.api.notes.add(&format!("{} {path}", verb.to_uppercase()), note);
-            }
+            self.note_other_verbs(path, item);
             for verb in VERBS.into_iter().filter(|verb| item[verb].is_object()) {
                 let Some(node) = self.resolve(&item[verb], &site) else { continue };
                 let name = method_name(text(&node["operationId"]), verb, path);
@@ -54,6 +43,7 @@ impl<'a> Reader<'a> {
                 self.define_pending();
             }
         }
+
         for (name, _) in
             ["webhooks", "x-webhooks"].iter().flat_map(|key| members(&self.document[key]))
         {
@@ -64,17 +54,34 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Notes the operations of a path item whose HTTP methods aren't among [`VERBS`].
+    fn note_other_verbs(&mut self, path: &str, item: &Value) {
+        let unknown = members(item).filter(|(name, node)| {
+            *name == "query" || !VERBS.contains(&name.as_str()) && node["responses"].is_object()
+        });
+        for (verb, _) in members(&item["additionalOperations"]).chain(unknown) {
+            let note = if VERBS.contains(&&*verb.to_lowercase()) {
+                "operation left out: write its HTTP method in lower case"
+            } else {
+                "operation left out: a service can't declare this HTTP method"
+            };
+            self.api.notes.add(&format!("{} {path}", verb.to_uppercase()), note);
+        }
+    }
+
+    /// Translates an operation. The error is the reason why it is left out.
     fn method(&mut self, name: String, operation: &Operation<'a>) -> Result<Method, &'static str> {
         let Operation { verb, item, node, site, .. } = operation;
         if ["options", "trace"].contains(verb) {
             return Err("a service can't declare OPTIONS or TRACE");
         }
-        let statuses = || members(&node["responses"]).map(|response| response.0);
+        let statuses = || members(&node["responses"]).map(|(status, _)| status);
         if statuses().any(|status| status == "101")
             && !statuses().any(|status| status.starts_with('2'))
         {
             return Err("it upgrades the connection");
         }
+
         let docs = paragraphs([text(&node["summary"]), text(&node["description"])]);
         let mut method = Method { name, origin: site.origin.clone(), docs, ..Method::default() };
         let path = self.parameters(operation, &mut method);
@@ -84,8 +91,9 @@ impl<'a> Reader<'a> {
         if !self.unwrap_result(operation, &mut method) {
             self.responses(operation, &mut method);
         }
+
         let tags = items(&node["tags"]).iter().map(text).filter(|tag| !tag.trim().is_empty());
-        tags.clone().next().unwrap_or_default().clone_into(&mut method.tag);
+        method.tag = tags.clone().next().unwrap_or_default().to_owned();
         method.attributes.extend(tags.map(|tag| format!("tag({tag:?})")));
         if node["deprecated"] == true {
             method.attributes.push("deprecated".to_owned());

@@ -1,5 +1,7 @@
 //! Translates patterns from ECMA-262, which JSON Schema uses, to the syntax of the `regex` crate.
 
+use std::str::Chars;
+
 /// Returns a Rust string literal with the same meaning, or `None` for look-around, back references
 /// and invalid patterns.
 pub(super) fn literal(pattern: &str) -> Option<String> {
@@ -19,38 +21,13 @@ fn translate(pattern: &str) -> Option<String> {
     let mut in_class = false;
     while let Some(c) = chars.next() {
         match c {
-            '\\' => match chars.next()? {
-                // These classes are ASCII in ECMA-262 and Unicode in Rust.
-                class @ ('d' | 'w' | 'D' | 'W') => {
-                    let set = if class.eq_ignore_ascii_case(&'d') { "0-9" } else { "0-9A-Za-z_" };
-                    match (class.is_uppercase(), in_class) {
-                        (true, _) => out.extend(["[^", set, "]"]),
-                        (false, false) => out.extend(["[", set, "]"]),
-                        (false, true) => out.push_str(set),
-                    }
-                    // A hyphen after a class doesn't form a range.
-                    if in_class
-                        && chars.as_str().starts_with('-')
-                        && !chars.as_str().starts_with("-]")
-                    {
-                        out.push('\\');
-                    }
-                }
-                code @ ('u' | 'x') => {
-                    let digits: String =
-                        chars.by_ref().take(if code == 'u' { 4 } else { 2 }).collect();
-                    let c = char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?;
-                    out.push_str(&regex::escape(&c.to_string()));
-                }
-                // With a backslash, Rust reads these as word boundaries.
-                c @ ('<' | '>') => out.push(c),
-                c => out.extend(['\\', c]),
-            },
+            '\\' => out += &translate_escape(&mut chars, in_class)?,
             '[' if in_class => out.push_str("\\["),
             '[' | ']' => {
                 in_class = c == '[';
                 out.push(c);
             }
+            // A brace that starts neither a repetition nor a Unicode property is a literal one.
             '{' if !in_class
                 && !chars.as_str().starts_with(|c: char| c.is_ascii_digit())
                 && !out.ends_with("\\p")
@@ -62,4 +39,36 @@ fn translate(pattern: &str) -> Option<String> {
         }
     }
     Some(out)
+}
+
+/// Translates the escape sequence whose backslash was just read from `chars`. `in_class` tells
+/// whether it is between square brackets.
+fn translate_escape(chars: &mut Chars<'_>, in_class: bool) -> Option<String> {
+    match chars.next()? {
+        // These classes are ASCII in ECMA-262 and Unicode in Rust.
+        class @ ('d' | 'w' | 'D' | 'W') => {
+            let set = if class.eq_ignore_ascii_case(&'d') { "0-9" } else { "0-9A-Za-z_" };
+            let mut translated = if class.is_uppercase() {
+                format!("[^{set}]")
+            } else if in_class {
+                set.to_owned()
+            } else {
+                format!("[{set}]")
+            };
+            // A hyphen after a class doesn't form a range.
+            let rest = chars.as_str();
+            if in_class && rest.starts_with('-') && !rest.starts_with("-]") {
+                translated.push('\\');
+            }
+            Some(translated)
+        }
+        code @ ('u' | 'x') => {
+            let digits: String = chars.by_ref().take(if code == 'u' { 4 } else { 2 }).collect();
+            let c = char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?;
+            Some(regex::escape(&c.to_string()))
+        }
+        // With a backslash, Rust reads these as word boundaries.
+        c @ ('<' | '>') => Some(c.to_string()),
+        c => Some(format!("\\{c}")),
+    }
 }

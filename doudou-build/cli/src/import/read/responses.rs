@@ -31,80 +31,104 @@ fn status_name(status: &str) -> Option<String> {
     })
 }
 
+/// A response of an operation.
+struct Response<'a> {
+    /// A code, a range such as `4XX`, or `default`.
+    status: String,
+    node: &'a Value,
+}
+
+/// The name of the type that is declared for an inline body.
+#[derive(Clone, Copy)]
+enum BodyName {
+    /// `GetPetResponse`, for the first success.
+    Plain,
+    /// `GetPetNotFoundResponse`.
+    WithStatus,
+}
+
 impl<'a> Reader<'a> {
+    /// Sets the result and the errors of a method.
     pub(super) fn responses(&mut self, operation: &Operation<'a>, method: &mut Method) {
         let site = &operation.site;
-        let all = &operation.node["responses"];
+        let declared = &operation.node["responses"];
         let mut successes = Vec::new();
         let mut errors = Vec::new();
-        for (status, node) in members(all).filter(|member| !member.0.starts_with("x-")) {
+        for (status, node) in members(declared).filter(|(status, _)| !status.starts_with("x-")) {
             let status = status.replace('x', "X");
-            match status_name(&status) {
-                None => self.note(site, format!("response left out: the status `{status}`")),
-                Some(_) if status.starts_with(['2', '3']) => successes.push((status, node)),
-                Some(_) => errors.push((status, node)),
+            if status_name(&status).is_none() {
+                self.note(site, format!("response left out: the status `{status}`"));
+            } else if status.starts_with(['2', '3']) {
+                successes.push(Response { status, node });
+            } else {
+                errors.push(Response { status, node });
             }
         }
         if successes.is_empty() {
-            let is_free_form = all["default"]["content"].get("*/*").is_some();
+            let is_free_form = declared["default"]["content"].get("*/*").is_some();
             let status = if is_free_form { "2XX" } else { "200" };
             self.note(site, format!("no success status is declared: {status} is assumed"));
-            successes.push((status.to_owned(), &all["default"]));
+            successes.push(Response { status: status.to_owned(), node: &declared["default"] });
         }
-        let mut variants: Vec<Variant> = Vec::new();
-        for (status, node) in &successes {
-            // A download answers range and conditional requests by itself.
-            let has_download = variants
-                .iter()
-                .flat_map(|variant| &variant.fields)
-                .any(|field| field.ty.is(DOWNLOAD));
-            if !(has_download && ["206", "304"].contains(&&**status)) {
-                let content = &resolve(self.document, node).unwrap_or(node)["content"];
-                let offers = |part: &str| {
-                    members(content).any(|member| member.0.to_lowercase().contains(part))
-                };
-                if offers(EVENTS) && offers("json") {
-                    let is_main = variants.is_empty();
-                    variants.push(self.response(status, node, operation, is_main, |media_type| {
-                        media_type != EVENTS
-                    }));
-                    let events = self.response(status, node, operation, false, |media_type| {
-                        media_type == EVENTS
-                    });
-                    variants.push(Variant { name: "Events".to_owned(), ..events });
-                } else {
-                    variants.push(self.response(
-                        status,
-                        node,
-                        operation,
-                        variants.is_empty(),
-                        |_| true,
-                    ));
-                }
-            }
-        }
+
+        let mut variants = self.success_variants(&successes, operation);
         variants.extend(self.other_success(&variants));
         self.result(variants, method, operation);
+
         if !errors.is_empty() {
             let variants = errors
                 .iter()
-                .map(|error| self.response(&error.0, error.1, operation, false, |_| true));
-            let variants = variants.collect();
+                .map(|error| self.response(error, operation, BodyName::WithStatus, |_| true))
+                .collect();
             method.error = Some(self.errors(variants, site));
         }
     }
 
+    /// Returns a variant for each success, and two for one that is JSON or an event stream.
+    fn success_variants(
+        &mut self,
+        successes: &[Response<'a>],
+        operation: &Operation<'a>,
+    ) -> Vec<Variant> {
+        let mut variants: Vec<Variant> = Vec::new();
+        for success in successes {
+            // A download answers range and conditional requests by itself.
+            if has_download(&variants) && ["206", "304"].contains(&success.status.as_str()) {
+                continue;
+            }
+
+            let body_name =
+                if variants.is_empty() { BodyName::Plain } else { BodyName::WithStatus };
+            let content = &resolve(self.document, success.node).unwrap_or(success.node)["content"];
+            let offers = |part: &str| {
+                members(content).any(|(media_type, _)| media_type.to_lowercase().contains(part))
+            };
+            if offers(EVENTS) && offers("json") {
+                let json = self.response(success, operation, body_name, |name| name != EVENTS);
+                let events =
+                    self.response(success, operation, BodyName::WithStatus, |name| name == EVENTS);
+                variants.push(json);
+                variants.push(Variant { name: "Events".to_owned(), ..events });
+            } else {
+                variants.push(self.response(success, operation, body_name, |_| true));
+            }
+        }
+        variants
+    }
+
     /// Returns the variant of a client's result for the statuses that a newer server may send.
     fn other_success(&self, variants: &[Variant]) -> Option<Variant> {
-        let mut fields = variants.iter().flat_map(|variant| &variant.fields);
         let is_wanted = !self.is_service()
             && variants.len() > 1
             && variants.iter().any(|variant| variant.wire.starts_with('2'))
             && !variants.iter().any(|variant| variant.wire == "2XX")
-            && !fields.any(|field| field.ty.is(DOWNLOAD));
+            && !has_download(variants);
+        if !is_wanted {
+            return None;
+        }
         // The media type goes into `accept`, where a range would invite other formats.
         let body = Place::Whole(format!("body(bytes, media_type = {JSON:?})"));
-        is_wanted.then(|| Variant {
+        Some(Variant {
             name: "Undocumented".to_owned(),
             wire: "2XX".to_owned(),
             docs: "A success that the document doesn't list.".to_owned(),
@@ -116,6 +140,8 @@ impl<'a> Reader<'a> {
         })
     }
 
+    /// Sets the result of a method. For one success with an exact status, that is its plain body or
+    /// a struct. Otherwise it is an enum.
     fn result(&mut self, variants: Vec<Variant>, method: &mut Method, operation: &Operation<'a>) {
         let site = &operation.site.part("Reply");
         // In an envelope, even `()` has a body.
@@ -129,7 +155,9 @@ impl<'a> Reader<'a> {
             } else {
                 wire == "200" && fields.iter().any(Field::is_body)
             };
-            method.attributes.extend((!is_default).then(|| format!("status({wire})")));
+            if !is_default {
+                method.attributes.push(format!("status({wire})"));
+            }
             if fields.iter().all(|field| field.place == Place::Whole("body".into())) {
                 method.output = fields.first().map(|field| field.ty.clone());
                 return;
@@ -144,41 +172,33 @@ impl<'a> Reader<'a> {
         method.output = Some(Base::Named(id).into());
     }
 
+    /// Translates a response to a variant. Its body has a media type that `offers` accepts.
     fn response(
         &mut self,
-        status: &str,
-        node: &'a Value,
+        response: &Response<'a>,
         operation: &Operation<'a>,
-        is_main: bool,
+        body_name: BodyName,
         offers: fn(&str) -> bool,
     ) -> Variant {
+        let status = response.status.as_str();
         let name = status_name(status).unwrap_or_default();
-        let mut site = operation.site.part(if is_main { "" } else { &name }).body(node, "Response");
+        let suffix = match body_name {
+            BodyName::Plain => "",
+            BodyName::WithStatus => name.as_str(),
+        };
+        let mut site = operation.site.part(suffix).body(response.node, "Response");
         let is_error = !status.starts_with(['2', '3']);
         if is_error {
             // Many documents repeat one error schema inline.
             site.last = "error".to_owned();
         }
-        let node = self.resolve(node, &site).unwrap_or(&Value::Null);
+        let node = self.resolve(response.node, &site).unwrap_or(&Value::Null);
+
         let mut fields = Vec::new();
         if status.parse::<u16>().is_err() {
             fields.push(Field::new("status", Place::Whole("status".into()), Type::plain("u16")));
         }
-        for (name, header) in members(&node["headers"]) {
-            let is_automatic = name.eq_ignore_ascii_case("content-type")
-                || name.eq_ignore_ascii_case("content-length") && operation.verb != "head";
-            let Some(header) = self.resolve(header, &site).filter(|_| !is_automatic) else {
-                continue;
-            };
-            for field in self.text_fields(Parameter::new(name, "header", header), &site) {
-                let mut ty = field.ty;
-                if ty.is_list() {
-                    ty.remove_rules();
-                }
-                let ty = self.without_rules(ty, &site.member(name));
-                fields.push(Field { ty, default: None, example: None, ..field });
-            }
-        }
+        fields.extend(self.response_headers(node, operation, &site));
         let is_redirect = ["301", "302", "303", "307", "308"].contains(&status);
         if is_redirect && !fields.iter().any(|field| field.wire.eq_ignore_ascii_case("location")) {
             let location = Field::new("location", Place::Text("header", None), Type::plain(STRING));
@@ -196,6 +216,7 @@ impl<'a> Reader<'a> {
                 ));
             }
         }
+        // A body alone becomes a tuple variant, whose field has no name.
         if let [only] = &mut fields[..]
             && only.is_body()
         {
@@ -210,6 +231,34 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Returns the fields for the headers of a response, except those that follow from its body.
+    fn response_headers(
+        &mut self,
+        response: &'a Value,
+        operation: &Operation<'a>,
+        site: &Site,
+    ) -> Vec<Field> {
+        let mut fields = Vec::new();
+        for (name, header) in members(&response["headers"]) {
+            let Some(header) = self.resolve(header, site) else { continue };
+            let is_automatic = name.eq_ignore_ascii_case("content-type")
+                || name.eq_ignore_ascii_case("content-length") && operation.verb != "head";
+            if is_automatic {
+                continue;
+            }
+            for field in self.text_fields(Parameter::new(name, "header", header), site) {
+                let mut ty = field.ty;
+                if ty.is_list() {
+                    ty.remove_rules();
+                }
+                let ty = self.without_rules(ty, &site.member(name));
+                fields.push(Field { ty, default: None, example: None, ..field });
+            }
+        }
+        fields
+    }
+
+    /// Adds the body of a response to `fields`, and the header that selects its media type, if any.
     fn response_body(
         &mut self,
         mut content: Content<'a>,
@@ -218,7 +267,7 @@ impl<'a> Reader<'a> {
         site: &Site,
     ) {
         // Swagger 2 gives errors the media types of the download that failed.
-        let is_json = |name: &String| {
+        let may_be_json = |name: &String| {
             !["xml", "yaml", "html", "cbor", "proto", "msgpack"]
                 .iter()
                 .any(|format| name.contains(format))
@@ -226,7 +275,7 @@ impl<'a> Reader<'a> {
         if is_error
             && content.encoding != Encoding::Json
             && content.merged.has("properties")
-            && content.media_types.iter().all(is_json)
+            && content.media_types.iter().all(may_be_json)
         {
             self.note(
                 site,
@@ -239,6 +288,7 @@ impl<'a> Reader<'a> {
             content.encoding = Encoding::Bytes;
             content.media_types = vec!["*/*".to_owned()];
         }
+
         // Some documents describe the framing of an event, others only its data.
         let is_event = content.media_types == [EVENTS]
             && ["object", "union"].contains(&content.merged.kind())
@@ -246,12 +296,9 @@ impl<'a> Reader<'a> {
         let (place, ty) = if content.encoding == Encoding::Json || is_event && !is_error {
             let ty = self.merged_type(&content.merged, site);
             let mut ty = self.without_rules(ty, site);
-            // No field could read `null` as empty in these places.
-            let mut inner = &mut ty;
-            while let Base::List(item) | Base::Map(item) = &mut inner.base {
-                item.nullable |=
-                    !self.is_service() && matches!(item.base, Base::List(_) | Base::Map(_));
-                inner = item;
+            if !self.is_service() {
+                // No field could read `null` as empty in these places.
+                allow_null_in_nested_containers(&mut ty);
             }
             if is_event {
                 (content.place("", EVENTS), Base::Events(ty.into()).into())
@@ -270,9 +317,23 @@ impl<'a> Reader<'a> {
                 _ if is_error || is_small => ("bytes", "application/octet-stream", "Vec<u8>"),
                 _ => ("", "*/*", DOWNLOAD),
             };
-            fields.extend(content.header(fields).filter(|_| ty != DOWNLOAD));
+            if ty != DOWNLOAD {
+                fields.extend(content.header(fields));
+            }
             (content.place(kind, default), Type::plain(ty))
         };
         fields.push(Field::new("body", place, ty));
+    }
+}
+
+fn has_download(variants: &[Variant]) -> bool {
+    variants.iter().flat_map(|variant| &variant.fields).any(|field| field.ty.is(DOWNLOAD))
+}
+
+/// Makes each list or map nullable that is an item of another one.
+fn allow_null_in_nested_containers(ty: &mut Type) {
+    if let Base::List(item) | Base::Map(item) = &mut ty.base {
+        item.nullable |= matches!(item.base, Base::List(_) | Base::Map(_));
+        allow_null_in_nested_containers(item);
     }
 }

@@ -1,7 +1,7 @@
 //! The types and rules of strings, numbers and booleans.
 
 use doudou_build::tooling::{FORMAT_ALIASES, FORMAT_TYPES};
-use serde_json::Value;
+use serde_json::{Number, Value};
 
 use super::merged::Merged;
 use super::{Reader, Site, pattern};
@@ -15,7 +15,7 @@ const UNCHECKED_FORMATS: &[&str] = &[
     "regex", "time", "uri-reference", "uri-template", "relative-json-pointer", "base64url", "decimal",
 ];
 
-/// Integer formats with their types and ranges.
+/// Integer formats with their types and ranges. The first two are the defaults.
 const INTEGERS: &[(&str, &str, i128, i128)] = &[
     ("int64", "i64", i64::MIN as i128, i64::MAX as i128),
     ("uint64", "u64", 0, u64::MAX as i128),
@@ -26,6 +26,29 @@ const INTEGERS: &[(&str, &str, i128, i128)] = &[
     ("int8", "i8", i8::MIN as i128, i8::MAX as i128),
     ("uint8", "u8", 0, u8::MAX as i128),
 ];
+
+/// An end of a range of numbers.
+#[derive(Clone, Copy)]
+enum End {
+    Minimum,
+    Maximum,
+}
+
+impl End {
+    /// Returns the factor that turns a bound into a lower bound: a maximum is the minimum of the
+    /// negated number. The tightest of several bounds is then the greatest.
+    fn sign(self) -> i8 {
+        match self {
+            Self::Minimum => 1,
+            Self::Maximum => -1,
+        }
+    }
+}
+
+struct Bound<'a> {
+    value: &'a Value,
+    is_exclusive: bool,
+}
 
 impl Reader<'_> {
     pub(super) fn scalar(&mut self, merged: &Merged, site: &Site) -> Type {
@@ -60,7 +83,7 @@ impl Reader<'_> {
 
     /// Returns the type of a value that a module of `doudou_rt::jackson` writes.
     fn jackson_type(&mut self, merged: &Merged, format: &str, site: &Site) -> Type {
-        if ["Minimum", "Maximum"].iter().any(|end| !bounds(merged, end).is_empty()) {
+        if !bounds(merged, End::Minimum).is_empty() || !bounds(merged, End::Maximum).is_empty() {
             self.unchecked(site, "the bounds of a decimal, or of an integer in a string");
         }
         let name = match format {
@@ -83,6 +106,8 @@ impl Reader<'_> {
         if merged["contentEncoding"] == "base64" {
             self.unchecked(site, "`contentEncoding`");
         }
+
+        // The constraints that no rule checks.
         let mut documented = Vec::new();
         match text(&merged["format"]) {
             "email" => rules.push("email".to_owned()),
@@ -93,14 +118,17 @@ impl Reader<'_> {
             }
             _ => {}
         }
-        match merged["pattern"].as_str().filter(|_| self.is_service()).map(pattern::literal) {
-            Some(Some(literal)) => rules.push(format!("pattern({literal})")),
-            Some(None) => {
+        if self.is_service()
+            && let Some(written) = merged["pattern"].as_str()
+        {
+            if let Some(literal) = pattern::literal(written) {
+                rules.push(format!("pattern({literal})"));
+            } else {
                 self.unchecked(site, "a pattern that the `regex` crate doesn't support");
-                documented.push(format!("pattern = {:?}", text(&merged["pattern"])));
+                documented.push(format!("pattern = {written:?}"));
             }
-            None => {}
         }
+
         let ty = Type { rules, ..Type::plain(STRING) };
         if documented.is_empty() || !self.is_service() {
             return ty;
@@ -115,19 +143,27 @@ impl Reader<'_> {
 }
 
 fn float(merged: &Merged, is_single: bool) -> Type {
-    let (name, limit) = if is_single { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
-    let ends = [("Minimum", 1.0), ("Maximum", -1.0)].map(|(end, sign)| {
+    let name = if is_single { "f32" } else { "f64" };
+    let min = float_bound(merged, End::Minimum, is_single);
+    let max = float_bound(merged, End::Maximum, is_single);
+    Type { rules: rule("range(", min, max).into_iter().collect(), ..Type::plain(name) }
+}
+
+/// Returns the tightest inclusive bound of a float at one end, if it is within the type's range.
+fn float_bound(merged: &Merged, end: End, is_single: bool) -> Option<f64> {
+    let sign = f64::from(end.sign());
+    let mut lower_bounds = Vec::new();
+    for bound in bounds(merged, end) {
+        let mut lower = bound.value.as_f64().unwrap_or_default() * sign;
         // garde's ranges are inclusive, so an exclusive bound becomes the next float.
-        let inclusive =
-            |(bound, exclusive): (&Value, bool)| match bound.as_f64().unwrap_or_default() * sign {
-                bound if !exclusive => bound,
-                bound if name == "f32" => (bound as f32).next_up().into(),
-                bound => bound.next_up(),
-            };
-        let tightest = bounds(merged, end).into_iter().map(inclusive).reduce(f64::max);
-        tightest.map(|bound| bound * sign).filter(|bound| bound.abs() < limit)
-    });
-    Type { rules: rule("range(", ends).into_iter().collect(), ..Type::plain(name) }
+        if bound.is_exclusive {
+            lower = if is_single { f64::from((lower as f32).next_up()) } else { lower.next_up() };
+        }
+        lower_bounds.push(lower);
+    }
+    let tightest = lower_bounds.into_iter().reduce(f64::max)? * sign;
+    let limit = if is_single { 3.4e38 } else { f64::MAX };
+    if tightest.abs() < limit { Some(tightest) } else { None }
 }
 
 /// Returns the type of a string whose format has one.
@@ -153,48 +189,76 @@ pub(super) fn formatted(merged: &Merged) -> Option<&'static str> {
     }
 }
 
-/// Lists the bounds at one end, `Minimum` or `Maximum`, and whether each is exclusive.
-fn bounds<'a>(merged: &'a Merged, end: &str) -> Vec<(&'a Value, bool)> {
+/// Lists the bounds of a number at one end.
+fn bounds(merged: &Merged, end: End) -> Vec<Bound<'_>> {
+    let (plain, exclusive) = match end {
+        End::Minimum => (&merged["minimum"], &merged["exclusiveMinimum"]),
+        End::Maximum => (&merged["maximum"], &merged["exclusiveMaximum"]),
+    };
     // `exclusiveMinimum` is a flag in OpenAPI 3.0 and a number in 3.1.
-    let exclusive = &merged[&format!("exclusive{end}")];
-    let both = [(&merged[&end.to_lowercase()], *exclusive == true), (exclusive, true)];
-    both.into_iter().filter(|(bound, _)| bound.is_number()).collect()
+    let mut bounds = Vec::new();
+    if plain.is_number() {
+        bounds.push(Bound { value: plain, is_exclusive: *exclusive == true });
+    }
+    if exclusive.is_number() {
+        bounds.push(Bound { value: exclusive, is_exclusive: true });
+    }
+    bounds
 }
 
+/// Returns the integer type with exactly the schema's range, or else its format, or else 64 bits.
 fn integer(merged: &Merged) -> Type {
-    // With `sign` -1, an upper bound is handled as the lower bound of the negated number.
-    let tightest = |end, sign: i8| {
-        let inclusive = |(bound, exclusive): (&Value, bool)| {
-            let float = bound.as_f64().unwrap_or_default().clamp(-1e30, 1e30) * f64::from(sign);
-            let exact =
-                bound.as_number().and_then(|number| Some(number.as_i128()? * i128::from(sign)));
-            exact.unwrap_or(float.ceil() as i128) + i128::from(exclusive && float.fract() == 0.0)
-        };
-        bounds(merged, end).into_iter().map(inclusive).max().map(|bound| bound * i128::from(sign))
-    };
-    let min = tightest("Minimum", 1);
-    let max = tightest("Maximum", -1);
+    let min = integer_bound(merged, End::Minimum);
+    let max = integer_bound(merged, End::Maximum);
     let format = if merged["x-go-type"] == "uint64" { "uint64" } else { text(&merged["format"]) };
     let format = format.replace('-', "");
-    let by_range = INTEGERS.iter().find(|integer| (Some(integer.2), Some(integer.3)) == (min, max));
-    let found = by_range.or_else(|| INTEGERS.iter().find(|integer| integer.0 == format));
-    let (_, name, least, most) = *found.unwrap_or(&INTEGERS[usize::from(min >= Some(0))]);
+
+    let by_range =
+        INTEGERS.iter().find(|(.., least, most)| min == Some(*least) && max == Some(*most));
+    let by_format = INTEGERS.iter().find(|(known, ..)| *known == format);
+    let is_unsigned = min.is_some_and(|min| min >= 0);
+    let default = if is_unsigned { &INTEGERS[1] } else { &INTEGERS[0] };
+    let (_, name, least, most) = *by_range.or(by_format).unwrap_or(default);
+
+    // Only a bound that is in the type's range and narrows it gets a rule.
     let min = min.filter(|min| (least + 1..=most).contains(min));
     let max = max.filter(|max| (least..most).contains(max));
-    Type { rules: rule("range(", [min, max]).into_iter().collect(), ..Type::plain(name) }
+    Type { rules: rule("range(", min, max).into_iter().collect(), ..Type::plain(name) }
+}
+
+/// Returns the tightest inclusive bound of an integer at one end.
+fn integer_bound(merged: &Merged, end: End) -> Option<i128> {
+    let sign = end.sign();
+    let mut lower_bounds = Vec::new();
+    for bound in bounds(merged, end) {
+        let float = bound.value.as_f64().unwrap_or_default().clamp(-1e30, 1e30) * f64::from(sign);
+        let mut lower = match bound.value.as_number().and_then(Number::as_i128) {
+            Some(exact) => exact * i128::from(sign),
+            None => float.ceil() as i128,
+        };
+        // A bound with a fraction was excluded by rounding it up.
+        if bound.is_exclusive && float.fract() == 0.0 {
+            lower += 1;
+        }
+        lower_bounds.push(lower);
+    }
+    let tightest = lower_bounds.into_iter().max()?;
+    Some(tightest * i128::from(sign))
 }
 
 /// Returns the rule for the keywords that end in `Length`, `Items` or `Properties`.
 pub(super) fn length(merged: &Merged, counted: &str) -> Option<String> {
-    let [min, max] =
-        ["min", "max"].map(|end| Some(merged[&format!("{end}{counted}")].as_f64()? as u64));
+    let limit = |end: &str| merged[&format!("{end}{counted}")].as_f64().map(|count| count as u64);
     let start = if counted == "Length" { "length(chars, " } else { "length(" };
-    rule(start, [min.filter(|min| *min > 0), max])
+    rule(start, limit("min").filter(|min| *min > 0), limit("max"))
 }
 
-fn rule(start: &str, ends: [Option<impl std::fmt::Debug>; 2]) -> Option<String> {
-    let ends = ["min", "max"].into_iter().zip(ends);
-    let ends: Vec<_> =
-        ends.filter_map(|(name, end)| Some(format!("{name} = {:?}", end?))).collect();
-    (!ends.is_empty()).then(|| format!("{start}{})", ends.join(", ")))
+/// Completes a garde rule such as `range(` with its limits. Returns `None` if it has none.
+fn rule<T: std::fmt::Debug>(start: &str, min: Option<T>, max: Option<T>) -> Option<String> {
+    match (min, max) {
+        (Some(min), Some(max)) => Some(format!("{start}min = {min:?}, max = {max:?})")),
+        (Some(min), None) => Some(format!("{start}min = {min:?})")),
+        (None, Some(max)) => Some(format!("{start}max = {max:?})")),
+        (None, None) => None,
+    }
 }

@@ -13,44 +13,39 @@ use crate::import::names::pascal;
 use crate::output;
 
 impl Reader<'_> {
+    /// Sets the credentials, scopes and roles that a method needs.
     pub(super) fn security(&mut self, operation: &Operation<'_>, method: &mut Method) {
         let document = self.document;
         let site = &operation.site;
         let alternatives = items(operation.node.get("security").unwrap_or(&document["security"]));
         for requirement in alternatives {
-            let declared =
-                |name: &String| resolve(document, &document["components"]["securitySchemes"][name]);
-            let mut schemes: Vec<_> = members(requirement)
-                .map(|member| declared(member.0).unwrap_or(&Value::Null))
-                .collect();
-            schemes.sort_by_key(|scheme| scheme["type"] == "apiKey");
-            let first =
-                schemes.first().map_or("none".to_owned(), |scheme| self.scheme(scheme, site));
-            if !method.security.contains(&first) {
-                method.security.push(first);
+            let schemes = required_schemes(document, requirement);
+            let authenticated = match schemes.first() {
+                Some(scheme) => self.scheme(scheme, site),
+                None => "none".to_owned(),
+            };
+            if !method.security.contains(&authenticated) {
+                method.security.push(authenticated);
             }
             for scheme in schemes.iter().skip(1) {
                 self.note(site, "of several required credentials, one is authenticated; other API keys are parameters");
                 let Some(place) = location(scheme) else { continue };
-                let key = Field::new(
-                    text(&scheme["name"]),
-                    Place::Text(place, None),
-                    Type::plain(STRING),
-                );
-                if !method
-                    .parameters
-                    .iter()
-                    .any(|parameter| parameter.wire.eq_ignore_ascii_case(&key.wire))
-                {
+                let name = text(&scheme["name"]);
+                let has_name = |parameter: &Field| parameter.wire.eq_ignore_ascii_case(name);
+                if !method.parameters.iter().any(has_name) {
+                    let key = Field::new(name, Place::Text(place, None), Type::plain(STRING));
                     method.parameters.push(Field { required: alternatives.len() == 1, ..key });
                 }
             }
         }
         self.scopes(operation, alternatives, method);
+
+        // `none` comes first, so the first alternative shows whether credentials are optional.
         method.security.sort_by_key(|scheme| scheme != "none");
         if method.security == ["none"] {
             method.security.clear();
         }
+
         let roles = output::list(
             items(&operation.node["x-roles"])
                 .iter()
@@ -67,8 +62,8 @@ impl Reader<'_> {
         let lists: Vec<_> = alternatives
             .iter()
             .map(|requirement| {
-                let lists =
-                    members(requirement).flat_map(|member| [member.1, &operation.node["x-scopes"]]);
+                let lists = members(requirement)
+                    .flat_map(|(_, scopes)| [scopes, &operation.node["x-scopes"]]);
                 lists.flat_map(items).map(text).collect::<BTreeSet<_>>()
             })
             .collect();
@@ -90,6 +85,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Translates a security scheme to an alternative of `#[security(…)]`.
     fn scheme(&mut self, scheme: &Value, site: &Site) -> String {
         if scheme["x-inferred"] == true {
             let note = format!(
@@ -117,6 +113,17 @@ impl Reader<'_> {
             }
         }
     }
+}
+
+/// Returns the schemes that a requirement names, with `null` for an undeclared one. Only the first
+/// is authenticated, so API keys come last: they can be parameters instead.
+fn required_schemes<'a>(document: &'a Value, requirement: &Value) -> Vec<&'a Value> {
+    let declared = &document["components"]["securitySchemes"];
+    let mut schemes: Vec<_> = members(requirement)
+        .map(|(name, _)| resolve(document, &declared[name]).unwrap_or(&Value::Null))
+        .collect();
+    schemes.sort_by_key(|scheme| scheme["type"] == "apiKey");
+    schemes
 }
 
 /// Whether a text is a scope token of RFC 6749, section 3.3.

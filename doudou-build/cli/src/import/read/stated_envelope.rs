@@ -46,7 +46,8 @@ pub(in crate::import) fn stated(document: &Value) -> Option<Envelope> {
     };
     let success_message = match extension.get("successMessage") {
         Some(message) => message.as_str(),
-        None => message.and(Some("success")),
+        None if message.is_some() => Some("success"),
+        None => None,
     };
     let keys = EnvelopeKeys {
         code: code.to_owned(),
@@ -191,18 +192,19 @@ impl Opener<'_> {
             if !is_code(code) || stated_status.is_none() && name.parse::<u16>().is_ok() {
                 continue;
             }
-            // Variants with different statuses may share a code.
+            // Variants with different statuses may share a code, so the stated status comes first.
             let mut responses: Vec<_> = members(&operation["responses"]).collect();
             responses.sort_by_key(|(status, _)| Some(status.as_str()) != stated_status);
-            let found = responses.into_iter().find_map(|(status, response)| {
+            let with_code = responses.into_iter().find_map(|(status, response)| {
                 Some((status.as_str(), response, self.answer(response, code)?))
             });
-            let Some((sent_status, response, answer)) = found else { continue };
+            let Some((sent_status, response, answer)) = with_code else { continue };
 
             let shown_status = if sent_status == "200" { ANY_STATUS } else { sent_status };
             let description = text(&response["description"]);
             let docs = description.split_once(&format!("Code {code}: ")).unwrap_or_default().1;
-            let position = answers(self.document, response).iter().position(|own| *own == answer);
+            let position =
+                answers(self.document, response).iter().position(|listed| *listed == answer);
             variants.push(json!({
                 "position": position,
                 "name": name,

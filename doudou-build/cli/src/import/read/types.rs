@@ -53,25 +53,11 @@ impl Reader<'_> {
         let merged = self.simplified(merged, site);
         let merged = &self.with_listed_keys(merged);
         self.note_unchecked(merged, site);
-        let values = items(&merged["enum"]);
-        let mut ty = match merged.kind() {
-            "union" | "null" => self.named(merged, site, ""),
-            "object" if is_struct(merged) => self.named(merged, site, ""),
-            "array" if tuple(merged).is_some() => self.named(merged, site, ""),
-            "string" if !values.is_empty() => self.named(merged, site, ""),
-            "integer" | "number" if !values.is_empty() && values.iter().all(Value::is_i64) => {
-                self.named(merged, site, "")
-            }
-            kind => {
-                if !values.is_empty() && (kind, values.len()) != ("boolean", 2) {
-                    self.unchecked(site, "an `enum` of values other than strings and integers");
-                }
-                match kind {
-                    "array" => self.list(merged, site),
-                    "object" => self.map(merged, site),
-                    _ => self.scalar(merged, site),
-                }
-            }
+
+        let mut ty = if needs_declaration(merged) {
+            self.named(merged, site, "")
+        } else {
+            self.unnamed(merged, site)
         };
         if !self.is_service() {
             ty.remove_rules();
@@ -80,6 +66,20 @@ impl Reader<'_> {
             ty = self.without_rules(ty, site);
         }
         Type { nullable: merged.null == Some(true) && !ty.is(ANY), ..ty }
+    }
+
+    /// Returns the type of a list, a map or a scalar.
+    fn unnamed(&mut self, merged: &Merged, site: &Site) -> Type {
+        let values = items(&merged["enum"]);
+        let lists_both_booleans = merged.kind() == "boolean" && values.len() == 2;
+        if !values.is_empty() && !lists_both_booleans {
+            self.unchecked(site, "an `enum` of values other than strings and integers");
+        }
+        match merged.kind() {
+            "array" => self.list(merged, site),
+            "object" => self.map(merged, site),
+            _ => self.scalar(merged, site),
+        }
     }
 
     pub(super) fn note_unchecked(&mut self, merged: &Merged, site: &Site) {
@@ -112,13 +112,16 @@ impl Reader<'_> {
             bounds.edit().entry("maxItems").or_insert(tuple.len().into());
         }
         if !tuple.is_empty() {
-            tuple.extend(schema.is_object().then_some(schema));
+            if schema.is_object() {
+                tuple.push(schema);
+            }
             tuple.dedup();
             if tuple.len() > 1 {
                 self.note(site, "a list instead of a tuple whose length varies");
             }
             schema = json!({ "anyOf": tuple });
         }
+
         let inner = site.part("Item");
         let mut item = self.schema_type(&schema, &inner);
         // garde can't combine `inner` with `dive`.
@@ -126,9 +129,9 @@ impl Reader<'_> {
             item = self.without_rules(item, &inner);
         }
         let mut rules: Vec<_> = super::scalars::length(&bounds, "Items").into_iter().collect();
-        rules.extend(
-            (merged["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()),
-        );
+        if merged["uniqueItems"] == true {
+            rules.push("custom(doudou_rt::unique)".to_owned());
+        }
         Type { rules, ..Base::List(item.into()).into() }
     }
 
@@ -136,19 +139,22 @@ impl Reader<'_> {
         if merged["uniqueItems"] == true {
             self.unchecked(site, "`uniqueItems` of a tuple");
         }
-        let field = |(index, schema): (usize, &Value)| {
-            Field::new("", Place::Json, self.schema_type(schema, &site.member(&index.to_string())))
-        };
-        let fields = tuple(merged).unwrap_or_default().iter().enumerate().map(field).collect();
+        let mut fields = Vec::new();
+        for (index, schema) in tuple(merged).unwrap_or_default().iter().enumerate() {
+            let ty = self.schema_type(schema, &site.member(&index.to_string()));
+            fields.push(Field::new("", Place::Json, ty));
+        }
         (Kind::Tuple, vec![Variant { fields, ..Variant::default() }])
     }
 
     /// Returns the map for the members of an object that aren't among its properties.
     pub(super) fn map(&mut self, merged: &Merged, site: &Site) -> Type {
-        let rest = Some(&merged["additionalProperties"])
-            .filter(|schema| schema.is_object() || **schema == true);
-        let schemas: Vec<_> =
-            members(&merged["patternProperties"]).map(|member| member.1).chain(rest).collect();
+        let mut schemas: Vec<_> =
+            members(&merged["patternProperties"]).map(|(_, schema)| schema).collect();
+        let rest = &merged["additionalProperties"];
+        if rest.is_object() || *rest == true {
+            schemas.push(rest);
+        }
         let site = site.part("Value");
         let value = self.schema_type(&json!({ "anyOf": schemas }), &site);
         let rules: Vec<_> = super::scalars::length(merged, "Properties").into_iter().collect();
@@ -157,31 +163,40 @@ impl Reader<'_> {
 
     /// Declares a struct or enum. `tag` is the property that was removed from the schema, if any.
     pub(super) fn named(&mut self, merged: &Merged, site: &Site, tag: &str) -> Type {
-        let schema = merged
-            .reference
-            .as_ref()
-            .map_or_else(|| merged.schema(), |reference| json!({ "$ref": reference }));
+        let schema = merged.reference_or_schema();
         let is_input = site.in_request && self.one_way.applies_to(&schema);
         let (id, is_new) = self.declare(format!("{} {is_input} {tag} {schema}", site.last), site);
-        if is_new {
-            let ty = &mut self.api.types[id];
-            let mut site = site.clone();
-            if let Some(reference) = &merged.reference {
-                let declared = self.merger.of(&schema);
-                // go-swagger and grpc-gateway put the first sentence into the title.
-                let title = Some(text(&declared["title"])).filter(|title| pascal(title) != ty.name);
-                ty.docs = paragraphs(title.into_iter().chain([text(&declared["description"])]));
-                ty.priority = 1 + u8::from(!is_input) + 2 * u8::from(tag.is_empty());
-                let longer = unqualified(&reference_name(reference), 2);
-                ty.second_name = Some(longer).filter(|name| *name != ty.name);
-                site.depth = 0;
-            }
-            if is_input || !tag.is_empty() {
-                let suffix = if is_input { "Input" } else { "Fields" };
-                ty.second_name = Some(format!("{}{suffix}", ty.name));
-            }
-            self.pending.push_back((id, merged.clone(), site));
+        if !is_new {
+            return Base::Named(id).into();
         }
+
+        let ty = &mut self.api.types[id];
+        let mut site = site.clone();
+        if let Some(reference) = &merged.reference {
+            let declared = self.merger.of(&schema);
+            // go-swagger and grpc-gateway put the first sentence into the title.
+            let title = text(&declared["title"]);
+            let title = if pascal(title) == ty.name { "" } else { title };
+            ty.docs = paragraphs([title, text(&declared["description"])]);
+
+            // Of the types for one component, the one that is closest to it keeps its name.
+            ty.priority = match (tag, is_input) {
+                ("", false) => 4,
+                ("", true) => 3,
+                (_, false) => 2,
+                (_, true) => 1,
+            };
+            let longer = unqualified(&reference_name(reference), 2);
+            if longer != ty.name {
+                ty.second_name = Some(longer);
+            }
+            site.depth = 0;
+        }
+        if is_input || !tag.is_empty() {
+            let suffix = if is_input { "Input" } else { "Fields" };
+            ty.second_name = Some(format!("{}{suffix}", ty.name));
+        }
+        self.pending.push_back((id, merged.clone(), site));
         Base::Named(id).into()
     }
 
@@ -205,6 +220,19 @@ impl Reader<'_> {
     }
 }
 
+/// Whether a schema becomes a struct or an enum.
+fn needs_declaration(merged: &Merged) -> bool {
+    let values = items(&merged["enum"]);
+    match merged.kind() {
+        "union" | "null" => true,
+        "object" => is_struct(merged),
+        "array" => tuple(merged).is_some(),
+        "string" => !values.is_empty(),
+        "integer" | "number" => !values.is_empty() && values.iter().all(Value::is_i64),
+        _ => false,
+    }
+}
+
 pub(super) fn is_struct(merged: &Merged) -> bool {
     merged.has("properties")
         || merged.has("required")
@@ -217,12 +245,12 @@ fn tuple(merged: &Merged) -> Option<&[Value]> {
         .iter()
         .find_map(|keyword| merged[keyword].as_array())?;
     let has_end = merged["maxItems"] == listed.len() || merged["items"] == false;
-    (merged["minItems"] == listed.len()
-        && has_end
-        && listed.iter().any(|schema| *schema != listed[0]))
-    .then_some(listed)
+    let has_fixed_length = has_end && merged["minItems"] == listed.len();
+    let is_mixed = listed.iter().any(|schema| *schema != listed[0]);
+    if has_fixed_length && is_mixed { Some(listed.as_slice()) } else { None }
 }
 
+/// Returns a variant for each distinct value of a schema's `enum`.
 fn values(merged: &Merged) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
     let distinct =

@@ -42,14 +42,18 @@ impl Writer<'_> {
         let all: Vec<_> = (0..self.api.methods.len()).collect();
         let mut imports = self.imports_for(&all);
         imports.retain(|(pattern, _)| mentions(&calls.text, pattern));
-        let types = self.new_types();
+        let new_types = self.new_types();
+        let types = if new_types.is_empty() {
+            None
+        } else {
+            Some(self.module_types("Types that `doudou import` has added.", &new_types))
+        };
         Additions {
             declarations: declarations.text,
             calls: calls.text,
             imports: imports.into_iter().map(|(_, path)| path).collect(),
             handlers,
-            types: (!types.is_empty())
-                .then(|| self.module_types("Types that `doudou import` has added.", &types)),
+            types,
         }
     }
 
@@ -58,8 +62,6 @@ impl Writer<'_> {
         let types = &self.api.types;
         let is_new = |id: &usize| !types[*id].exists;
         let roots = self.api.methods.iter().flat_map(Method::types).filter(is_new);
-        reachable(roots, |id| {
-            types[id].fields().filter_map(|field| field.ty.declared()).filter(is_new)
-        })
+        reachable(roots, |id: usize| types[id].field_types().filter(is_new))
     }
 }

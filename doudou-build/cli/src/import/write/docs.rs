@@ -25,7 +25,9 @@ pub(super) fn lines(description: &str) -> Vec<String> {
             lines.push(if in_block { line.to_owned() } else { prose(line) });
         }
     }
-    lines.extend(in_block.then(|| "```".to_owned()));
+    if in_block {
+        lines.push("```".to_owned());
+    }
     lines
 }
 
@@ -40,6 +42,7 @@ fn prose(line: &str) -> String {
     if starts.iter().any(|start| text.to_lowercase().starts_with(start)) {
         text.insert(0, '\\');
     }
+    // An indent of four spaces would start a code block.
     let indent = line.len() - line.trim_start().len();
     if text.is_empty() { text } else { " ".repeat(indent.min(3)) + &text }
 }

@@ -5,8 +5,10 @@
 use std::collections::BTreeSet;
 
 use super::Writer;
-use crate::import::model::{ANY, Base, Field, Kind, STRING, Type, Variant, reachable};
+use super::fields::Wrapper;
+use crate::import::model::{ANY, Base, Definition, Field, Kind, STRING, Type, Variant, reachable};
 
+/// The expression for the problem's message.
 const MESSAGE: &str = "message.to_owned()";
 
 #[rustfmt::skip]
@@ -21,6 +23,7 @@ const DETAIL: &str = "detail.clone()";
 /// The field of one violation.
 const FIELD: &str = "field.clone()";
 
+/// The start of an expression that has an item for each violation.
 const EACH: &str = "violations.iter()";
 
 const NOW: &str = "chrono::Utc::now().into()";
@@ -50,15 +53,7 @@ impl Writer<'_> {
 
     /// Returns the `From<Problem>` implementation of a type, or `None` if it can't be filled.
     pub(in crate::import) fn conversion(&self, id: usize) -> Option<String> {
-        // If no name suggests a message, the first field that can hold one gets it.
-        let parts = |id: usize| self.api.types[id].fields().filter_map(|field| field.ty.declared());
-        let fields = reachable([id], parts).into_iter().flat_map(|id| self.api.types[id].fields());
-        let fill = |chosen| {
-            Filler { writer: self, chosen, in_violation: false }.declared_value(id, "message", 0)
-        };
-        let mut values =
-            ["message"].into_iter().chain(fields.map(|field| &*field.name)).filter_map(fill);
-        let value = values.find(|value| value.contains(MESSAGE)).or_else(|| fill("message"))?;
+        let value = self.body_expression(id)?;
         let message = if value.contains(MESSAGE) {
             "let message = problem.detail.as_deref().unwrap_or(&problem.title);"
         } else {
@@ -83,6 +78,50 @@ impl Writer<'_> {
             self.api.types[id].name,
         ))
     }
+
+    /// Returns the expression that makes a value of the type `id` from a problem.
+    fn body_expression(&self, id: usize) -> Option<String> {
+        let fill = |chosen: &str| {
+            Filler { writer: self, chosen, in_violation: false }.declared_value(id, "message", 0)
+        };
+        let by_names = fill("message");
+        if by_names.as_ref().is_some_and(|value| value.contains(MESSAGE)) {
+            return by_names;
+        }
+
+        // If no name suggests a message, the first field that can hold one gets it.
+        let types = &self.api.types;
+        for part in reachable([id], |id: usize| types[id].field_types()) {
+            for field in types[part].fields() {
+                if let Some(value) = fill(&field.name)
+                    && value.contains(MESSAGE)
+                {
+                    return Some(value);
+                }
+            }
+        }
+        by_names
+    }
+}
+
+/// Returns the expression that chooses a variant of an enum of error codes by the problem's status.
+fn error_code(ty: &Definition) -> Option<String> {
+    let client = variant_starting_with(ty, &["BadRequest", "InvalidRequest"])
+        .or_else(|| variant_starting_with(ty, &["Invalid", "Validation", "Err", "Fail"]))?;
+    match variant_starting_with(ty, &["Internal", "Server"]) {
+        Some(server) if server != client => {
+            Some(format!("if problem.status.is_server_error() {{ {server} }} else {{ {client} }}"))
+        }
+        _ => Some(client),
+    }
+}
+
+/// Returns the path of an enum's first variant that has one of these prefixes, or of its only one.
+fn variant_starting_with(ty: &Definition, prefixes: &[&str]) -> Option<String> {
+    let variant = ty.variants.iter().find(|variant| {
+        ty.variants.len() == 1 || prefixes.iter().any(|prefix| variant.name.starts_with(prefix))
+    })?;
+    Some(format!("{}::{}", ty.name, variant.name))
 }
 
 /// Whether an expression has a value of the failure, instead of only defaults.
@@ -101,70 +140,56 @@ struct Filler<'a> {
 }
 
 impl Filler<'_> {
+    /// Returns the expression for a declared type, or `None` if it can't be filled. `name` is that
+    /// of the field that has the type.
     fn declared_value(&self, id: usize, name: &str, depth: usize) -> Option<String> {
-        let ty = Some(&self.writer.api.types[id]).filter(|_| depth <= MAX_DEPTH)?;
-        let value = |field: &Field, name: &str| self.field_value(field, id, name, depth + 1);
+        if depth > MAX_DEPTH {
+            return None;
+        }
+        let ty = &self.writer.api.types[id];
         match ty.kind {
             Kind::Struct { .. } => {
-                let fields = ty
-                    .fields()
-                    .map(|field| Some(format!("{}: {}", field.name, value(field, &field.name)?)));
-                Some(format!(
-                    "{} {{ {} }}",
-                    ty.name,
-                    fields.collect::<Option<Vec<_>>>()?.join(", ")
-                ))
+                let mut fields = Vec::new();
+                for field in ty.fields() {
+                    let value = self.field_value(field, id, &field.name, depth + 1)?;
+                    fields.push(format!("{}: {value}", field.name));
+                }
+                Some(format!("{} {{ {} }}", ty.name, fields.join(", ")))
             }
             Kind::Newtype | Kind::Reply => {
-                Some(format!("{}({})", ty.name, value(ty.fields().next()?, name)?))
+                let value = self.field_value(ty.fields().next()?, id, name, depth + 1)?;
+                Some(format!("{}({value})", ty.name))
             }
             Kind::Untagged { .. } => {
                 let variants = ty.variants.iter().filter_map(|variant| {
-                    Some(format!(
-                        "{}::{}({})",
-                        ty.name,
-                        variant.name,
-                        value(variant.fields.first()?, name)?
-                    ))
+                    let value = self.field_value(variant.fields.first()?, id, name, depth + 1)?;
+                    Some(format!("{}::{}({value})", ty.name, variant.name))
                 });
+                // Prefer a variant with the message, and then one with any value of the failure.
                 variants.min_by_key(|expression| {
                     (!expression.contains(MESSAGE), !is_informative(expression))
                 })
             }
-            Kind::Strings => {
-                let find = |names: &[&str]| {
-                    let fits = |variant: &&Variant| {
-                        ty.variants.len() == 1
-                            || names.iter().any(|name| variant.name.starts_with(name))
-                    };
-                    Some(format!("{}::{}", ty.name, ty.variants.iter().find(fits)?.name))
-                };
-                let client = find(&["BadRequest", "InvalidRequest"])
-                    .or_else(|| find(&["Invalid", "Validation", "Err", "Fail"]))?;
-                let server = find(&["Internal", "Server"]).unwrap_or_else(|| client.clone());
-                let both = format!(
-                    "if problem.status.is_server_error() {{ {server} }} else {{ {client} }}"
-                );
-                Some(if server == client { server } else { both })
-            }
+            Kind::Strings => error_code(ty),
             _ => None,
         }
     }
 
     fn field_value(&self, field: &Field, owner: usize, name: &str, depth: usize) -> Option<String> {
-        let value = self.value(&field.ty, name, depth).filter(|_| !field.boxed);
-        match (self.writer.wrapper(field, Some(owner)), value) {
-            ("", value) => value,
-            // Another optional time, such as `retry_at`, is not the present.
-            ("Option", Some(value)) if value == NOW && !name.starts_with("time") => {
-                Some("None".into())
+        let value = if field.boxed { None } else { self.value(&field.ty, name, depth) };
+        match self.writer.wrapper(field, Some(owner)) {
+            Wrapper::Bare => value,
+            Wrapper::Maybe => Some("doudou_rt::Maybe::Absent".to_owned()),
+            Wrapper::Option => {
+                // Another optional time, such as `retry_at`, is not the present.
+                let is_other_time = value.as_deref() == Some(NOW) && !name.starts_with("time");
+                Some(match value {
+                    Some(value) if is_informative(&value) && !is_other_time => {
+                        format!("Some({value})")
+                    }
+                    _ => "None".to_owned(),
+                })
             }
-            ("Option", value) => Some(
-                value
-                    .filter(|value| is_informative(value))
-                    .map_or("None".into(), |value| format!("Some({value})")),
-            ),
-            _ => Some("doudou_rt::Maybe::Absent".to_owned()),
         }
     }
 
@@ -172,6 +197,8 @@ impl Filler<'_> {
         MESSAGE_NAMES.contains(&name) || name == self.chosen
     }
 
+    /// Returns the expression for a field called `name`. If the field can list the violations but
+    /// there are none, it gets the message instead, where it can hold that.
     fn value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
         let single = self.single_value(ty, name, depth)?;
         let Some(all) = self.violations(ty, name, depth) else { return Some(single) };
@@ -190,58 +217,74 @@ impl Filler<'_> {
         if !is_named || name == "extra" || item.nullable || self.in_violation {
             return None;
         }
-        let item = Self { in_violation: true, ..*self }.value(item, "message", depth);
-        let item = match item.filter(|item| item.contains(DETAIL))? {
-            item if !ty.is_list() => format!("({FIELD}, {item})"),
-            item if item.contains(FIELD) => item,
-            item => item.replace(DETAIL, "format!(\"{field}: {detail}\")"),
+
+        let value = Self { in_violation: true, ..*self }.value(item, "message", depth)?;
+        if !value.contains(DETAIL) {
+            return None;
+        }
+        // The name of the invalid field is the key of a map, a part of the item, or else a prefix
+        // of the item's message.
+        let item = if !ty.is_list() {
+            format!("({FIELD}, {value})")
+        } else if value.contains(FIELD) {
+            value
+        } else {
+            value.replace(DETAIL, "format!(\"{field}: {detail}\")")
         };
         Some(format!("{EACH}.map(|(field, detail)| {item}).collect()"))
     }
 
+    /// Returns the expression for a field called `name`. A list or map gets at most one item.
     fn single_value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
         let is_field = self.in_violation && FIELD_NAMES.contains(&name);
         let is_message = is_field || self.is_message(name);
-        let message = match (is_field, self.in_violation) {
-            (true, _) => FIELD,
-            (false, true) => DETAIL,
-            (false, false) => MESSAGE,
+        let message = if is_field {
+            FIELD
+        } else if self.in_violation {
+            DETAIL
+        } else {
+            MESSAGE
         };
-        let expression = match (&ty.base, name) {
-            (Base::Named(id), _) => return self.declared_value(*id, name, depth),
-            (Base::Plain(ANY), _) if is_message => return Some(format!("{message}.into()")),
-            (Base::Map(item), _) if is_message && !item.nullable && name != "extra" => {
-                let member =
-                    self.single_value(item, name, depth).filter(|value| value.contains(message));
-                return Some(member.map_or("Default::default()".into(), |member| {
-                    format!("[(\"message\".to_owned(), {member})].into()")
-                }));
+        match &ty.base {
+            Base::Named(id) => self.declared_value(*id, name, depth),
+            Base::Plain(ANY) if is_message => Some(format!("{message}.into()")),
+            Base::Plain(STRING) if is_message => Some(message.to_owned()),
+            Base::Map(item) if is_message && !item.nullable && name != "extra" => {
+                Some(match self.single_value(item, name, depth) {
+                    Some(member) if member.contains(message) => {
+                        format!("[(\"message\".to_owned(), {member})].into()")
+                    }
+                    _ => "Default::default()".to_owned(),
+                })
             }
-            (Base::List(item), _) if is_message && !item.nullable => {
-                return Some(format!(
-                    "vec![{}]",
-                    self.value(item, name, depth).unwrap_or_default()
-                ));
+            Base::List(item) if is_message && !item.nullable => {
+                Some(format!("vec![{}]", self.value(item, name, depth).unwrap_or_default()))
             }
-            (Base::Plain(STRING), _) if is_message => message,
-            (Base::Plain(STRING), "r#type") => "problem.r#type.to_string()",
-            (Base::Plain(STRING), "instance" | "path" | "uri" | "url") => {
-                "doudou_rt::request_path().unwrap_or_default()"
-            }
-            (Base::Plain(STRING), "time" | "timestamp") => "chrono::Utc::now().to_rfc3339()",
-            (Base::Plain("i64"), "time" | "timestamp") => "chrono::Utc::now().timestamp_millis()",
-            (Base::Plain(plain), _) if plain.contains("DateTime<") => NOW,
-            (Base::Plain(STRING), "title") => "problem.title.to_string()",
-            (Base::Plain(STRING), "request_id") => {
-                "problem.request_id().unwrap_or_default().to_owned()"
-            }
-            (Base::Plain("i32" | "i64" | "u32" | "u64"), "code" | "status" | "status_code") => {
-                "problem.status.as_u16().into()"
-            }
-            (Base::Plain(plain), _) if plain.contains("::net::") => return None,
-            (Base::Plain(STRING), _) => "String::new()",
-            _ => "Default::default()",
-        };
-        Some(expression.to_owned())
+            base => value_by_name(base, name).map(str::to_owned),
+        }
     }
+}
+
+/// Returns the expression for a field that doesn't get the message, or `None` if its type has no
+/// default.
+fn value_by_name(base: &Base, name: &str) -> Option<&'static str> {
+    Some(match (base, name) {
+        (Base::Plain(STRING), "r#type") => "problem.r#type.to_string()",
+        (Base::Plain(STRING), "instance" | "path" | "uri" | "url") => {
+            "doudou_rt::request_path().unwrap_or_default()"
+        }
+        (Base::Plain(STRING), "time" | "timestamp") => "chrono::Utc::now().to_rfc3339()",
+        (Base::Plain("i64"), "time" | "timestamp") => "chrono::Utc::now().timestamp_millis()",
+        (Base::Plain(plain), _) if plain.contains("DateTime<") => NOW,
+        (Base::Plain(STRING), "title") => "problem.title.to_string()",
+        (Base::Plain(STRING), "request_id") => {
+            "problem.request_id().unwrap_or_default().to_owned()"
+        }
+        (Base::Plain("i32" | "i64" | "u32" | "u64"), "code" | "status" | "status_code") => {
+            "problem.status.as_u16().into()"
+        }
+        (Base::Plain(plain), _) if plain.contains("::net::") => return None,
+        (Base::Plain(STRING), _) => "String::new()",
+        _ => "Default::default()",
+    })
 }

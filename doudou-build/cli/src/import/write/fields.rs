@@ -17,21 +17,37 @@ pub(super) struct Written {
     pub(super) function: Option<String>,
 }
 
+/// The type around the value of a field or parameter.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Wrapper {
+    /// The value has no wrapper.
+    Bare,
+    Option,
+    /// `doudou_rt::Maybe`, which tells an absent value from `null`.
+    Maybe,
+}
+
 /// Returns a field's name on the wire under one of serde's `rename_all` rules, or under none.
 pub(super) fn renamed(field: &Field, rule: &str) -> String {
     let name = field.name.trim_start_matches("r#");
-    let word = |(index, word): (usize, &str)| {
+    if rule.is_empty() {
+        return name.to_owned();
+    }
+    let mut wire = String::new();
+    for (index, word) in name.split('_').enumerate() {
         let mut word = word.to_owned();
-        let first = word.get_mut(..1).filter(|_| index > 0 || rule == "PascalCase");
-        first.into_iter().for_each(str::make_ascii_uppercase);
-        word
-    };
-    if rule.is_empty() { name.to_owned() } else { name.split('_').enumerate().map(word).collect() }
+        let is_capitalised = index > 0 || rule == "PascalCase";
+        if is_capitalised && let Some(first) = word.get_mut(..1) {
+            first.make_ascii_uppercase();
+        }
+        wire += &word;
+    }
+    wire
 }
 
 /// Returns an attribute with arguments, or `None` if there are none.
 pub(super) fn attribute(name: &str, arguments: &[String]) -> Option<String> {
-    (!arguments.is_empty()).then(|| format!("{name}({})", arguments.join(", ")))
+    if arguments.is_empty() { None } else { Some(format!("{name}({})", arguments.join(", "))) }
 }
 
 impl Writer<'_> {
@@ -50,22 +66,23 @@ impl Writer<'_> {
         }
     }
 
-    /// Returns `Option`, `Maybe` or an empty text.
-    pub(super) fn wrapper(&self, field: &Field, owner: Option<usize>) -> &'static str {
+    /// Returns the wrapper of a field of the type `owner`, or of a parameter.
+    pub(super) fn wrapper(&self, field: &Field, owner: Option<usize>) -> Wrapper {
         let is_optional = !field.required && self.default(field, owner).is_none();
         let in_request = owner.is_some_and(|id| self.usage.in_requests.contains(&id));
         match field.place {
-            Place::Json if is_optional && self.writes_null(field) => "Option",
+            Place::Json if is_optional && self.writes_null(field) => Wrapper::Option,
             Place::Json if is_optional && in_request && (field.ty.nullable || field.ty.is(ANY)) => {
-                "Maybe"
+                Wrapper::Maybe
             }
+            // An absent list is read as empty.
             Place::Text(..) | Place::QueryField | Place::Part
                 if field.ty.is_list() && !field.ty.nullable =>
             {
-                ""
+                Wrapper::Bare
             }
-            _ if is_optional || field.ty.nullable => "Option",
-            _ => "",
+            _ if is_optional || field.ty.nullable => Wrapper::Option,
+            _ => Wrapper::Bare,
         }
     }
 
@@ -83,7 +100,7 @@ impl Writer<'_> {
             Base::Named(_) => false,
             _ => true,
         };
-        is_plain || !self.wrapper(field, owner).is_empty()
+        is_plain || self.wrapper(field, owner) != Wrapper::Bare
     }
 
     /// Returns the lines of a parameter's doc comment.
@@ -94,21 +111,22 @@ impl Writer<'_> {
 
     /// Returns a field's default as an expression, if the server applies it.
     fn default(&self, field: &Field, owner: Option<usize>) -> Option<String> {
-        let is_applied = owner.filter(|_| field.place != Place::QueryField).is_none_or(|id| {
-            self.usage.in_requests.contains(&id) && !self.usage.in_patches.contains(&id)
-        });
-        if !(is_applied && self.is_service()) || field.required || field.ty.nullable || field.boxed
-        {
+        if !self.is_service() || field.required || field.ty.nullable || field.boxed {
             return None;
         }
-        // The generator checks a default against the rules only on a parameter.
-        let default = field.default.as_ref();
-        self.expression(
-            default.filter(|default| owner.is_none() || satisfies(default, &field.ty))?,
-            &field.ty,
-        )
+        let default = field.default.as_ref()?;
+        if let Some(id) = owner {
+            let is_applied = field.place == Place::QueryField
+                || self.usage.in_requests.contains(&id) && !self.usage.in_patches.contains(&id);
+            // The generator checks a default against the rules only on a parameter.
+            if !is_applied || !satisfies(default, &field.ty) {
+                return None;
+            }
+        }
+        self.expression(default, &field.ty)
     }
 
+    /// Returns a value as a Rust expression, if it is a scalar that fits the type.
     fn expression(&self, value: &Value, ty: &Type) -> Option<String> {
         match (&ty.base, value) {
             (Base::Plain("bool"), Value::Bool(value)) => Some(value.to_string()),
@@ -120,13 +138,14 @@ impl Writer<'_> {
             (Base::Plain(name), Value::Number(number)) => {
                 let bits: u32 = name.strip_prefix(['i', 'u'])?.parse().ok()?;
                 let start = if name.starts_with('i') { -1_i128 << (bits - 1) } else { 0 };
-                (start..start + (1 << bits))
-                    .contains(&number.as_i128()?)
-                    .then(|| number.to_string())
+                let fits = (start..start + (1 << bits)).contains(&number.as_i128()?);
+                if fits { Some(number.to_string()) } else { None }
             }
             (Base::Named(id), _) => {
-                let ty = Some(&self.api.types[*id])
-                    .filter(|declared| matches!(declared.kind, Kind::Strings | Kind::Numbers))?;
+                let ty = &self.api.types[*id];
+                if !matches!(ty.kind, Kind::Strings | Kind::Numbers) {
+                    return None;
+                }
                 let variant = ty.variants.iter().find(|variant| variant.wire == spelled(value))?;
                 Some(format!("{}::{}", ty.name, variant.name))
             }
@@ -144,13 +163,9 @@ impl Writer<'_> {
         rule: &str,
     ) -> Written {
         let wrapper = self.wrapper(field, owner);
-        let mut written =
-            Written { ty: self.base(&field.ty), docs: field.docs.clone(), ..Written::default() };
-        for outer in
-            [if field.boxed { "Box" } else { "" }, wrapper].iter().filter(|outer| !outer.is_empty())
-        {
-            written.ty = format!("{outer}<{}>", written.ty);
-        }
+        let ty = self.field_type(field, wrapper);
+        let mut written = Written { ty, docs: field.docs.clone(), ..Written::default() };
+
         let mut serde = Vec::new();
         match &field.place {
             Place::Whole(attribute) => written.attributes.push(attribute.clone()),
@@ -161,27 +176,26 @@ impl Writer<'_> {
             Place::Part => written.attributes.push(format!("form({:?}, multipart)", field.wire)),
             Place::Flattened => {
                 serde.push("flatten".to_owned());
-                serde.extend(
-                    self.is_tolerant.then(|| {
-                        "skip_serializing_if = \"imported::is_counting_typed\"".to_owned()
-                    }),
-                );
+                if self.is_tolerant {
+                    serde.push("skip_serializing_if = \"imported::is_counting_typed\"".to_owned());
+                }
             }
             Place::Json | Place::QueryField => {
-                serde.extend(
-                    (renamed(field, rule) != field.wire)
-                        .then(|| format!("rename = {:?}", field.wire)),
-                );
+                if renamed(field, rule) != field.wire {
+                    serde.push(format!("rename = {:?}", field.wire));
+                }
                 if !self.writes_null(field) {
                     serde.extend(absence(field, wrapper).map(str::to_owned));
                 }
-                match field.ty.item_format().filter(|_| field.place == Place::Json) {
-                    Some(format) => serde.push(with_format(format, field, wrapper)),
-                    None => serde.extend(self.tolerance(field, owner, wrapper)),
+                if field.place == Place::Json
+                    && let Some(format) = field.ty.item_format()
+                {
+                    serde.push(with_format(format, field, wrapper));
+                } else {
+                    serde.extend(self.tolerance(field, owner, wrapper));
                 }
-                if let Some(only) = field
-                    .constant
-                    .filter(|_| owner.is_some_and(|id| self.usage.untagged.contains(&id)))
+                if let Some(only) = field.constant
+                    && owner.is_some_and(|id| self.usage.untagged.contains(&id))
                 {
                     serde.push(format!(
                         "deserialize_with = \"doudou_rt::imported::constant::<{only}, _>\""
@@ -190,34 +204,12 @@ impl Writer<'_> {
                 }
             }
         }
-        match (self.default(field, owner), owner, &field.default) {
-            (Some(_), None, Some(value)) => {
-                written.attributes.push(format!("default({})", literal(value)));
-            }
-            (Some(zero), ..) if ["false", "0", "0.0", "\"\".to_owned()"].contains(&&*zero) => {
-                serde.push("default".to_owned());
-            }
-            (Some(expression), Some(id), _) => {
-                let prefix = if variant.is_empty() {
-                    "default".to_owned()
-                } else {
-                    snake(variant) + "_default"
-                };
-                let name = format!("{prefix}_{}", renamed(field, ""));
-                let name = format!("{}_{name}", snake(&self.api.types[id].name));
-                serde.push(format!("default = {name:?}"));
-                written.function =
-                    Some(format!("\nfn {name}() -> {} {{\n    {expression}\n}}", written.ty));
-            }
-            (_, _, Some(value)) if !field.required => {
-                written.docs += &format!("\n\nDefault: `{value}`.");
-            }
-            _ => {}
-        }
+        self.add_default(field, owner, variant, &mut written, &mut serde);
         if !field.schema.is_empty() {
             // The generator takes these keywords only beside a custom deserializer.
             serde.push("deserialize_with = \"Deserialize::deserialize\"".to_owned());
         }
+
         written.attributes.extend(attribute("serde", &serde));
         written.attributes.extend(attribute("schema", &field.schema));
         if self.is_service() {
@@ -226,60 +218,121 @@ impl Writer<'_> {
         written
     }
 
+    fn field_type(&self, field: &Field, wrapper: Wrapper) -> String {
+        let mut ty = self.base(&field.ty);
+        if field.boxed {
+            ty = format!("Box<{ty}>");
+        }
+        match wrapper {
+            Wrapper::Bare => ty,
+            Wrapper::Option => format!("Option<{ty}>"),
+            Wrapper::Maybe => format!("Maybe<{ty}>"),
+        }
+    }
+
+    /// Writes a field's default: as an attribute of a parameter, as one of the `serde` options of a
+    /// field, or in the doc comment if the server doesn't apply it.
+    fn add_default(
+        &self,
+        field: &Field,
+        owner: Option<usize>,
+        variant: &str,
+        written: &mut Written,
+        serde: &mut Vec<String>,
+    ) {
+        let Some(value) = &field.default else { return };
+        let Some(expression) = self.default(field, owner) else {
+            if !field.required {
+                written.docs += &format!("\n\nDefault: `{value}`.");
+            }
+            return;
+        };
+        let Some(id) = owner else {
+            written.attributes.push(format!("default({})", literal(value)));
+            return;
+        };
+        let is_default_of_type = ["false", "0", "0.0", "\"\".to_owned()"].contains(&&*expression);
+        if is_default_of_type {
+            serde.push("default".to_owned());
+            return;
+        }
+
+        // serde takes any other default from a function.
+        let mut prefix = snake(&self.api.types[id].name);
+        if !variant.is_empty() {
+            prefix += &format!("_{}", snake(variant));
+        }
+        let name = format!("{prefix}_default_{}", renamed(field, ""));
+        serde.push(format!("default = {name:?}"));
+        written.function =
+            Some(format!("\nfn {name}() -> {} {{\n    {expression}\n}}", written.ty));
+    }
+
+    /// Adds the attributes that only a service has: `schema`, `garde` and `example`.
     fn add_checks(&self, field: &Field, owner: Option<usize>, attributes: &mut Vec<String>) {
         let wrapper = self.wrapper(field, owner);
-        if field.place == Place::Json && wrapper == "Option" && !field.name.is_empty() {
+        if field.place == Place::Json && wrapper == Wrapper::Option && !field.name.is_empty() {
             if field.required {
                 attributes.push("schema(required)".to_owned());
             } else if !field.ty.nullable && !field.ty.is(ANY) {
                 attributes.push("schema(nullable = false)".to_owned());
             }
         }
+
         let mut rules = rules(&field.ty, wrapper);
         let has_rules =
             |id: Option<usize>| id.is_some_and(|id| self.usage.with_rules.contains(&id));
-        rules.extend(
-            (has_rules(owner) && has_rules(field.ty.declared())).then(|| "dive".to_owned()),
-        );
+        if has_rules(owner) && has_rules(field.ty.declared()) {
+            rules.push("dive".to_owned());
+        }
         attributes.extend(attribute("garde", &rules));
-        let fits = |example: &&Value| {
-            self.expression(example, &field.ty).is_some() && satisfies(example, &field.ty)
-        };
-        attributes.extend(
-            field
-                .example
-                .as_ref()
-                .filter(fits)
-                .map(|example| format!("example({})", literal(example))),
-        );
+
+        if let Some(example) = &field.example
+            && self.expression(example, &field.ty).is_some()
+            && satisfies(example, &field.ty)
+        {
+            attributes.push(format!("example({})", literal(example)));
+        }
     }
 }
 
 /// Whether a value certainly satisfies the rules of a type. Only bounds are evaluated.
 fn satisfies(value: &Value, ty: &Type) -> bool {
-    let size = value.as_f64().or_else(|| Some(value.as_str()?.chars().count() as f64));
+    let size = match value {
+        Value::String(text) => Some(text.chars().count() as f64),
+        _ => value.as_f64(),
+    };
     ty.rules.iter().all(|rule| {
-        let bound = |name| rule.split_once(name)?.1.split([',', ')']).next()?.parse::<f64>().ok();
+        // `None` is less than any number, so a rule without a minimum accepts every size.
         (rule.starts_with("range") || rule.starts_with("length"))
-            && size >= bound("min = ")
-            && bound("max = ").is_none_or(|max| size <= Some(max))
+            && size >= bound(rule, "min = ")
+            && bound(rule, "max = ").is_none_or(|max| size <= Some(max))
     })
 }
 
+/// Reads the number after `prefix` in a rule such as `range(min = 1, max = 5)`.
+fn bound(rule: &str, prefix: &str) -> Option<f64> {
+    let (_, rest) = rule.split_once(prefix)?;
+    rest.split([',', ')']).next()?.parse().ok()
+}
+
 /// Returns the serde options for an optional field.
-fn absence(field: &Field, wrapper: &str) -> Option<&'static str> {
+fn absence(field: &Field, wrapper: Wrapper) -> Option<&'static str> {
+    if field.required {
+        return None;
+    }
     match wrapper {
-        _ if field.required => None,
-        "Maybe" => Some(r#"default, skip_serializing_if = "Maybe::is_absent""#),
-        "Option" => Some(r#"skip_serializing_if = "Option::is_none""#),
-        _ => field.ty.is_list().then_some("default"),
+        Wrapper::Maybe => Some(r#"default, skip_serializing_if = "Maybe::is_absent""#),
+        Wrapper::Option => Some(r#"skip_serializing_if = "Option::is_none""#),
+        Wrapper::Bare if field.ty.is_list() => Some("default"),
+        Wrapper::Bare => None,
     }
 }
 
 /// Returns the serde options of a field that a module of `doudou_rt::jackson` writes.
-fn with_format(format: &str, field: &Field, wrapper: &str) -> String {
+fn with_format(format: &str, field: &Field, wrapper: Wrapper) -> String {
     // serde requires a field with a module, even if it is an `Option`.
-    let default = if wrapper == "Option" && !field.required { "default, " } else { "" };
+    let default = if wrapper == Wrapper::Option && !field.required { "default, " } else { "" };
     format!("{default}with = \"doudou_rt::jackson::{format}\"")
 }
 
@@ -289,22 +342,39 @@ fn location(field: &Field, place: &str, separator: Option<char>, is_snake: bool)
     let is_derived = field.wire == name
         && name.split('_').all(|word| !word.is_empty())
         && (is_snake && place != "header" || !name.contains('_'));
-    let mut arguments: Vec<_> =
-        (!is_derived).then(|| format!("{:?}", field.wire)).into_iter().collect();
-    arguments.extend(separator.map(|separator| format!("separator = \"{separator}\"")));
-    attribute(place, &arguments).or_else(|| (place != "path").then(|| place.to_owned()))
+    let mut arguments = Vec::new();
+    if !is_derived {
+        arguments.push(format!("{:?}", field.wire));
+    }
+    if let Some(separator) = separator {
+        arguments.push(format!("separator = \"{separator}\""));
+    }
+
+    if !arguments.is_empty() {
+        attribute(place, &arguments)
+    } else if place == "path" {
+        None
+    } else {
+        Some(place.to_owned())
+    }
 }
 
 /// Lists the rules of a type inside `wrapper`, including those of its items.
-fn rules(ty: &Type, wrapper: &str) -> Vec<String> {
-    let is_inner = |rule: &String| wrapper == "Maybe" && ["email", "url"].contains(&&**rule);
-    let (mut inner, mut own): (Vec<_>, Vec<_>) = ty.rules.iter().cloned().partition(is_inner);
+fn rules(ty: &Type, wrapper: Wrapper) -> Vec<String> {
+    // The `inner` rules go into `inner(…)`, which applies them to the value in the wrapper.
+    let is_inner = |rule: &String| wrapper == Wrapper::Maybe && ["email", "url"].contains(&&**rule);
+    let (mut inner, mut outer): (Vec<_>, Vec<_>) = ty.rules.iter().cloned().partition(is_inner);
     if let Base::List(item) = &ty.base {
-        let of_items = attribute("inner", &rules(item, if item.nullable { "Option" } else { "" }));
-        if wrapper.is_empty() { &mut own } else { &mut inner }.extend(of_items);
+        let item_wrapper = if item.nullable { Wrapper::Option } else { Wrapper::Bare };
+        let of_items = attribute("inner", &rules(item, item_wrapper));
+        if wrapper == Wrapper::Bare {
+            outer.extend(of_items);
+        } else {
+            inner.extend(of_items);
+        }
     }
-    own.extend(attribute("inner", &inner));
-    own
+    outer.extend(attribute("inner", &inner));
+    outer
 }
 
 fn literal(value: &Value) -> String {

@@ -18,9 +18,9 @@ pub(super) enum Part {
     ErrorFormat,
     Method(usize),
     Type(usize),
-    Variant(usize, usize),
-    Parameter(usize, usize),
-    Field(usize, usize, usize),
+    Variant { id: usize, variant: usize },
+    Parameter { method: usize, position: usize },
+    Field { id: usize, variant: usize, position: usize },
 }
 
 /// The text of a file, with the offset at which each part starts.
@@ -31,8 +31,10 @@ pub(super) struct GeneratedFile {
 }
 
 impl GeneratedFile {
+    /// Returns the last part that starts at or before `offset`.
     pub(super) fn part_at(&self, offset: usize) -> Option<Part> {
-        self.parts[..self.parts.partition_point(|part| part.0 <= offset)].last().map(|part| part.1)
+        let started = self.parts.partition_point(|(start, _)| *start <= offset);
+        self.parts[..started].last().map(|(_, part)| *part)
     }
 
     fn start(&mut self, part: Part) {
@@ -45,10 +47,12 @@ impl GeneratedFile {
 
     /// Writes a doc comment and attributes.
     fn head(&mut self, depth: usize, docs: &str, attributes: &[String]) {
-        docs::lines(docs)
-            .iter()
-            .for_each(|line| self.line(depth, format!("/// {line}").trim_end()));
-        attributes.iter().for_each(|attribute| self.attribute(depth, attribute));
+        for line in docs::lines(docs) {
+            self.line(depth, format!("/// {line}").trim_end());
+        }
+        for attribute in attributes {
+            self.attribute(depth, attribute);
+        }
     }
 
     /// Writes an attribute, which is given without `#[…]`.
@@ -61,7 +65,9 @@ impl GeneratedFile {
         let used = imports.iter().filter(|(pattern, _)| mentions(&self.text, pattern));
         let imports: String = used.flat_map(|(_, path)| ["use ", path, ";\n"]).collect();
         let header = format!("//! {title}\n\n{imports}");
-        self.parts.iter_mut().for_each(|part| part.0 += header.len());
+        for (start, _) in &mut self.parts {
+            *start += header.len();
+        }
         self.text.insert_str(0, &header);
         self
     }

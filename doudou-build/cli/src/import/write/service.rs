@@ -102,7 +102,7 @@ impl Writer<'_> {
         }
         for (position, parameter) in method.parameters.iter().enumerate() {
             let written = self.parameter(parameter);
-            source.start(Part::Parameter(index, position));
+            source.start(Part::Parameter { method: index, position });
             source.head(2, &written.docs, &[]);
             let attributes: String =
                 written.attributes.iter().flat_map(|attribute| ["#[", attribute, "] "]).collect();

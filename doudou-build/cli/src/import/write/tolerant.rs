@@ -1,7 +1,9 @@
 //! The parts of a client's types that accept what the document doesn't describe.
 
+use super::fields::Wrapper;
 use super::{GeneratedFile, Writer};
 use crate::import::model::{Base, Definition, Field, Kind, Place, Type};
+use crate::output;
 
 impl Writer<'_> {
     /// Returns the name of an enum's variant for unknown values, if it has one.
@@ -12,7 +14,10 @@ impl Writer<'_> {
             Kind::Untagged { .. } => ty.fields().next().is_some(),
             _ => false,
         };
-        let mut name = (self.is_tolerant && is_open).then(|| "Unknown".to_owned())?;
+        if !self.is_tolerant || !is_open {
+            return None;
+        }
+        let mut name = "Unknown".to_owned();
         while ty.variants.iter().any(|variant| variant.name == name) {
             name += "Value";
         }
@@ -24,23 +29,29 @@ impl Writer<'_> {
         &self,
         field: &Field,
         owner: Option<usize>,
-        wrapper: &str,
+        wrapper: Wrapper,
     ) -> Option<String> {
-        // serde doesn't read the fields of an error.
-        if owner.is_some_and(|id| self.api.types[id].kind == Kind::Errors) {
+        if !self.is_tolerant || field.place != Place::Json {
             return None;
         }
-        let described =
-            containers(&field.ty).filter(|_| self.is_tolerant && field.place == Place::Json)?;
-        let described = match wrapper {
-            "" => described,
-            _ if described == "imported::OrEmpty" => return None,
-            _ => format!("imported::Optional<{described}>"),
-        };
+        let owner_kind = owner.map(|id| &self.api.types[id].kind);
+        // serde doesn't read the fields of an error.
+        if owner_kind == Some(&Kind::Errors) {
+            return None;
+        }
+
+        let mut described = containers(&field.ty)?;
+        if wrapper != Wrapper::Bare {
+            // The wrapper reads `null` itself, so only nested lists and maps need the option.
+            if described == "imported::OrEmpty" {
+                return None;
+            }
+            described = format!("imported::Optional<{described}>");
+        }
+        let in_tuple = owner_kind == Some(&Kind::Tuple);
         let default = match wrapper {
-            _ if owner.is_some_and(|id| self.api.types[id].kind == Kind::Tuple) => "",
-            "" => "default = \"imported::absent\", ",
-            "Option" => "default, ",
+            Wrapper::Bare if !in_tuple => "default = \"imported::absent\", ",
+            Wrapper::Option if !in_tuple => "default, ",
             _ => "",
         };
         Some(format!("{default}deserialize_with = \"imported::read::<{described}, _, _>\""))
@@ -59,34 +70,41 @@ fn containers(ty: &Type) -> Option<String> {
 
 /// Writes the variant for unknown values, the end of the enum, and its implementations of serde.
 pub(super) fn finish_enum(ty: &Definition, unknown: &str, source: &mut GeneratedFile) {
-    let list = |item: &dyn Fn(&str, &str) -> String| {
-        ty.variants
-            .iter()
-            .map(|variant| item(&variant.name, &variant.wire))
-            .collect::<Vec<_>>()
-            .join(", ")
+    let (attribute, value) = match ty.kind {
+        Kind::Strings => ("", "String"),
+        Kind::Numbers => ("", "i64"),
+        Kind::Tagged(_) => ("#[serde(skip)]", "imported::Value"),
+        _ => ("#[serde(serialize_with = \"imported::write_unknown\")]", "imported::Value"),
     };
-    let (value, form, arguments) = match &ty.kind {
-        Kind::Strings => ("String", "values", list(&|name, wire| format!("{name} = {wire:?}"))),
-        Kind::Numbers => ("i64", "values", list(&|name, wire| format!("{name} = {wire}_i64"))),
-        Kind::Tagged(tag) => (
-            "#[serde(skip)] imported::Value",
-            "tagged",
-            format!("{tag:?}, [{}]", list(&|_, wire| format!("{wire:?}"))),
-        ),
-        _ => (
-            "#[serde(serialize_with = \"imported::write_unknown\")] imported::Value",
-            "untagged",
-            list(&|name, _| name.to_owned()),
-        ),
-    };
-    let (attribute, value) = value.rsplit_once(' ').unwrap_or(("", value));
     source.head(
         1,
         "A value that the document doesn't describe, as a newer server may send it.",
         &[],
     );
     source.line(1, format!("{attribute} {unknown}({value}),\n}}"));
-    let wire = if form == "values" { format!("({value})") } else { String::new() };
-    source.line(0, format!("imported::{form}!({}, {unknown}{wire}, {arguments});", ty.name));
+    source.line(0, serde_macro(ty, unknown));
+}
+
+/// Returns the macro call that implements serde for an enum with the variant `unknown`.
+fn serde_macro(ty: &Definition, unknown: &str) -> String {
+    let name = &ty.name;
+    let variants = ty.variants.iter();
+    match &ty.kind {
+        Kind::Strings => {
+            let values = variants.map(|variant| format!("{} = {:?}", variant.name, variant.wire));
+            format!("imported::values!({name}, {unknown}(String), {});", output::list(values))
+        }
+        Kind::Numbers => {
+            let values = variants.map(|variant| format!("{} = {}_i64", variant.name, variant.wire));
+            format!("imported::values!({name}, {unknown}(i64), {});", output::list(values))
+        }
+        Kind::Tagged(tag) => {
+            let values = variants.map(|variant| format!("{:?}", variant.wire));
+            format!("imported::tagged!({name}, {unknown}, {tag:?}, [{}]);", output::list(values))
+        }
+        _ => {
+            let names = variants.map(|variant| &variant.name);
+            format!("imported::untagged!({name}, {unknown}, {});", output::list(names))
+        }
+    }
 }

@@ -7,7 +7,7 @@ use heck::ToSnakeCase;
 use super::fields::{Written, attribute, renamed};
 use super::{GeneratedFile, Part, Writer, mentions, tolerant, with_declarations};
 use crate::import::envelope::code_literal;
-use crate::import::model::{BYTES, Definition, Field, Kind, Variant};
+use crate::import::model::{BYTES, Definition, Kind, Variant};
 use crate::import::modules::Modules;
 
 const TITLE: &str = "The types of the API's requests, responses and errors.";
@@ -31,11 +31,11 @@ impl Writer<'_> {
         let mut shared = self.usage.used.clone();
         let mut files = Vec::new();
         let mut declarations = String::new();
-        for (module, own) in modules.types(self.api) {
+        for (module, ids) in modules.types(self.api) {
             let title = format!("The types that only the operations of `{module}` use.");
-            files.push((format!("src/types/{module}.rs"), self.module_types(&title, &own)));
+            files.push((format!("src/types/{module}.rs"), self.module_types(&title, &ids)));
             declarations.extend(["mod ", module, ";\npub use ", module, "::*;\n"]);
-            shared.retain(|id| !own.contains(id));
+            shared.retain(|id| !ids.contains(id));
         }
         let root = self.some_types(&shared, TITLE, &[]).text;
         files.push(("src/types.rs".to_owned(), with_declarations(&root, &declarations)));
@@ -43,14 +43,18 @@ impl Writer<'_> {
     }
 
     /// Returns the file with a module's own types.
-    pub(super) fn module_types(&self, title: &str, own: &BTreeSet<usize>) -> String {
-        let mut parts = own.iter().flat_map(|id| self.api.types[*id].fields());
-        let uses_shared =
-            parts.any(|field| field.ty.declared().is_some_and(|id| !own.contains(&id)));
-        let imports: Vec<_> = uses_shared.then_some(("pub", "super::*")).into_iter().collect();
-        self.some_types(own, title, &imports).text
+    pub(super) fn module_types(&self, title: &str, ids: &BTreeSet<usize>) -> String {
+        let mut parts = ids.iter().flat_map(|id| self.api.types[*id].field_types());
+        let uses_shared = parts.any(|id| !ids.contains(&id));
+        let mut imports = Vec::new();
+        if uses_shared {
+            // Every type has the pattern `pub`, so this import is always written.
+            imports.push(("pub", "super::*"));
+        }
+        self.some_types(ids, title, &imports).text
     }
 
+    /// Returns a file with these types. `more` are possible imports beside [`IMPORTS`].
     fn some_types(
         &self,
         ids: &BTreeSet<usize>,
@@ -60,15 +64,21 @@ impl Writer<'_> {
         let mut source = GeneratedFile::default();
         let mut ids: Vec<_> = ids.iter().collect();
         ids.sort_by_key(|id| &self.api.types[**id].name);
-        ids.into_iter().for_each(|id| self.definition(*id, &mut source));
+        for id in ids {
+            self.definition(*id, &mut source);
+        }
+
         let mut imports = [IMPORTS, more].concat();
         if !mentions(&source.text, "Serialize, Deserialize") {
             imports.push(("Serialize)", "serde::Serialize"));
         }
-        imports.extend(self.is_tolerant.then_some(("imported::", "doudou_rt::imported")));
+        if self.is_tolerant {
+            imports.push(("imported::", "doudou_rt::imported"));
+        }
         source.finish(title, &imports)
     }
 
+    /// Writes a type, its aliases, and the functions that return the defaults of its fields.
     fn definition(&self, id: usize, source: &mut GeneratedFile) {
         let ty @ Definition { name, kind, variants, .. } = &self.api.types[id];
         source.start(Part::Type(id));
@@ -77,67 +87,94 @@ impl Writer<'_> {
             source.head(0, &ty.docs, &[]);
             return source.line(0, format!("pub type {name} = serde_json::Value;"));
         }
+
         let is_struct =
             matches!(kind, Kind::Struct { .. } | Kind::Newtype | Kind::Tuple | Kind::Reply);
-        let unknown = self.unknown_variant(ty);
-        // The macro of such an enum lists the values.
-        let is_listed = unknown.is_some() && matches!(kind, Kind::Strings | Kind::Numbers);
-        let rule = if is_listed { "" } else { rename_rule(ty) };
-        let write = |variant: &Variant| {
-            let (name, rule) = if is_struct { ("", rule) } else { (&*variant.name, "") };
-            variant
-                .fields
-                .iter()
-                .map(|field| self.field(field, Some(id), name, rule))
-                .collect::<Vec<_>>()
-        };
-        let written: Vec<_> = variants.iter().map(write).collect();
+        let rule = if self.has_values_in_macro(ty) { "" } else { rename_rule(ty) };
+        let mut written: Vec<Vec<Written>> = Vec::new();
+        for variant in variants {
+            // The rule of an enum renames its variants, and not their fields.
+            let (variant_name, rule) = if is_struct { ("", rule) } else { (&*variant.name, "") };
+            let fields = variant.fields.iter();
+            written.push(
+                fields.map(|field| self.field(field, Some(id), variant_name, rule)).collect(),
+            );
+        }
+
         source.head(0, &ty.docs, &self.attributes(id, rule, &written));
         if is_struct {
-            self.members((id, 0), &format!("pub struct {name}"), 0, &written[0], source);
+            self.members(id, 0, &format!("pub struct {name}"), 0, &written[0], source);
         } else {
-            source.line(0, format!("pub enum {name} {{"));
-            for (index, variant) in variants.iter().enumerate() {
-                source.start(Part::Variant(id, index));
-                let attributes =
-                    if is_listed { Vec::new() } else { variant_attributes(kind, variant, rule) };
-                source.head(1, &variant.docs, &attributes);
-                match kind {
-                    Kind::Numbers if !is_listed => {
-                        source.line(1, format!("{} = {},", variant.name, variant.wire));
-                    }
-                    _ if variant.fields.is_empty() => source.line(1, format!("{},", variant.name)),
-                    _ => self.members((id, index), &variant.name, 1, &written[index], source),
-                }
-            }
-            if *kind == Kind::Errors && self.is_service() {
-                source.head(
-                    1,
-                    "Any other error, from `?`. A missing row is a 404, a duplicate a 409, and an\n\
-                     error without a status a logged 500.",
-                    &["error(transparent)".into()],
-                );
-                source.line(1, "Internal(#[from_any] doudou_rt::Error),");
-            }
-            match unknown {
-                Some(unknown) => tolerant::finish_enum(ty, &unknown, source),
-                None => source.line(0, "}"),
+            self.enumeration(id, rule, &written, source);
+        }
+
+        if self.is_tolerant {
+            for alias in &ty.aliases {
+                source.line(0, format!("#[doc(hidden)]\npub type {alias} = {name};"));
             }
         }
-        for alias in ty.aliases.iter().filter(|_| self.is_tolerant) {
-            source.line(0, format!("#[doc(hidden)]\npub type {alias} = {name};"));
+        for field in written.iter().flatten() {
+            if let Some(function) = &field.function {
+                source.line(0, function);
+            }
         }
-        written
-            .iter()
-            .flatten()
-            .flat_map(|field| &field.function)
-            .for_each(|function| source.line(0, function));
+    }
+
+    /// Whether the values of an enum are listed in the macro that implements serde for it, instead
+    /// of in attributes or discriminants.
+    fn has_values_in_macro(&self, ty: &Definition) -> bool {
+        matches!(ty.kind, Kind::Strings | Kind::Numbers) && self.unknown_variant(ty).is_some()
+    }
+
+    /// Writes an enum after its attributes. `rule` is its `rename_all`, and `written` has the
+    /// fields of each variant.
+    fn enumeration(
+        &self,
+        id: usize,
+        rule: &str,
+        written: &[Vec<Written>],
+        source: &mut GeneratedFile,
+    ) {
+        let ty @ Definition { name, kind, variants, .. } = &self.api.types[id];
+        let has_values_in_macro = self.has_values_in_macro(ty);
+        source.line(0, format!("pub enum {name} {{"));
+        for (index, variant) in variants.iter().enumerate() {
+            source.start(Part::Variant { id, variant: index });
+            let attributes = if has_values_in_macro {
+                Vec::new()
+            } else {
+                variant_attributes(kind, variant, rule)
+            };
+            source.head(1, &variant.docs, &attributes);
+            if *kind == Kind::Numbers && !has_values_in_macro {
+                source.line(1, format!("{} = {},", variant.name, variant.wire));
+            } else if variant.fields.is_empty() {
+                source.line(1, format!("{},", variant.name));
+            } else {
+                self.members(id, index, &variant.name, 1, &written[index], source);
+            }
+        }
+
+        if *kind == Kind::Errors && self.is_service() {
+            source.head(
+                1,
+                "Any other error, from `?`. A missing row is a 404, a duplicate a 409, and an\n\
+                 error without a status a logged 500.",
+                &["error(transparent)".into()],
+            );
+            source.line(1, "Internal(#[from_any] doudou_rt::Error),");
+        }
+        match self.unknown_variant(ty) {
+            Some(unknown) => tolerant::finish_enum(ty, &unknown, source),
+            None => source.line(0, "}"),
+        }
     }
 
     /// Writes the fields of a struct at depth 0, or of a variant at depth 1.
     fn members(
         &self,
-        (id, variant): (usize, usize),
+        id: usize,
+        variant: usize,
         head: &str,
         depth: usize,
         written: &[Written],
@@ -146,26 +183,64 @@ impl Writer<'_> {
         let fields = &self.api.types[id].variants[variant].fields;
         let (visibility, after_tuple, after_braces) =
             if depth == 0 { ("pub ", ";", "") } else { ("", ",", ",") };
-        if fields.first().is_some_and(|field| field.name.is_empty()) {
+        let is_tuple = fields.first().is_some_and(|field| field.name.is_empty());
+        if is_tuple {
             source.text.extend([&"    ".repeat(depth), head, "("]);
-            for (index, Written { ty, attributes, .. }) in written.iter().enumerate() {
-                source.text.extend((index > 0).then_some(", "));
-                source.start(Part::Field(id, variant, index));
+            for (position, Written { ty, attributes, .. }) in written.iter().enumerate() {
+                if position > 0 {
+                    source.text += ", ";
+                }
+                source.start(Part::Field { id, variant, position });
                 source.text.extend(attributes.iter().flat_map(|attribute| ["#[", attribute, "] "]));
                 source.text.extend([visibility, ty]);
             }
             return source.line(0, format!("){after_tuple}"));
         }
         source.line(depth, format!("{head} {{"));
-        for (index, (field, written)) in fields.iter().zip(written).enumerate() {
-            source.start(Part::Field(id, variant, index));
+        for (position, (field, written)) in fields.iter().zip(written).enumerate() {
+            source.start(Part::Field { id, variant, position });
             source.head(depth + 1, &written.docs, &written.attributes);
             source.line(depth + 1, format!("{visibility}{}: {},", field.name, written.ty));
         }
         source.line(depth, format!("}}{after_braces}"));
     }
 
+    /// Returns the attributes of a type. `rule` is its `rename_all`, and `written` has the fields
+    /// of each variant.
     fn attributes(&self, id: usize, rule: &str, written: &[Vec<Written>]) -> Vec<String> {
+        let ty = &self.api.types[id];
+        let is_open = self.unknown_variant(ty).is_some();
+        let mut attributes = vec![format!("derive({})", self.derives(id, written).join(", "))];
+
+        let mut serde = Vec::new();
+        if !rule.is_empty() {
+            serde.push(format!("rename_all = {rule:?}"));
+        }
+        match &ty.kind {
+            Kind::Struct { closed: true } if self.is_service() => {
+                serde.push("deny_unknown_fields".into());
+            }
+            Kind::Tagged(_) if is_open => serde.push("remote = \"Self\"".into()),
+            Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),
+            Kind::Untagged { .. } => serde.push("untagged".into()),
+            _ => {}
+        }
+        attributes.extend(attribute("serde", &serde));
+
+        if ty.kind == Kind::Numbers && !is_open {
+            let is_small = ty.variants.iter().all(|variant| variant.wire.parse::<i32>().is_ok());
+            let repr = if is_small { "i32" } else { "i64" };
+            attributes.push(format!("repr({repr})"));
+        }
+        if self.usage.with_rules.contains(&id) {
+            let option = if ty.kind == Kind::Newtype { "transparent" } else { "allow_unvalidated" };
+            attributes.push(format!("garde({option})"));
+        }
+        attributes
+    }
+
+    /// Returns the traits that a type derives, as parts of a list with commas.
+    fn derives(&self, id: usize, written: &[Vec<Written>]) -> Vec<&'static str> {
         let ty = &self.api.types[id];
         let written = written.iter().flatten();
         let has_default = ty.fields().zip(written.clone()).all(|(field, written)| {
@@ -189,44 +264,17 @@ impl Writer<'_> {
             }
             _ => "Debug, Clone, PartialEq, Serialize, Deserialize",
         }];
-        let mut own = written.flat_map(|field| &field.attributes);
-        derives.extend(
-            own.any(|attribute| {
-                attribute.starts_with("schema") || attribute.starts_with("example")
-            })
-            .then_some("doudou_rt::Schema"),
-        );
-        let mut serde: Vec<_> =
-            (!rule.is_empty()).then(|| format!("rename_all = {rule:?}")).into_iter().collect();
-        let mut others = Vec::new();
-        match &ty.kind {
-            Kind::Struct { closed: true } if self.is_service() => {
-                serde.push("deny_unknown_fields".into());
-            }
-            Kind::Tagged(_) if is_open => serde.push("remote = \"Self\"".into()),
-            Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),
-            Kind::Untagged { .. } => serde.push("untagged".into()),
-            Kind::Numbers if !is_open => {
-                let is_small =
-                    ty.variants.iter().all(|variant| variant.wire.parse::<i32>().is_ok());
-                others.push(if is_small { "repr(i32)" } else { "repr(i64)" });
-            }
-            _ => {}
+
+        let needs_schema = written
+            .flat_map(|field| &field.attributes)
+            .any(|attribute| attribute.starts_with("schema") || attribute.starts_with("example"));
+        if needs_schema {
+            derives.push("doudou_rt::Schema");
         }
         if self.usage.with_rules.contains(&id) {
             derives.push("garde::Validate");
-            others.push(if ty.kind == Kind::Newtype {
-                "garde(transparent)"
-            } else {
-                "garde(allow_unvalidated)"
-            });
         }
-        let derive = format!("derive({})", derives.join(", "));
-        [derive]
-            .into_iter()
-            .chain(attribute("serde", &serde))
-            .chain(others.into_iter().map(str::to_owned))
-            .collect()
+        derives
     }
 }
 
@@ -249,10 +297,14 @@ fn rename_rule(ty: &Definition) -> &'static str {
     best.unwrap_or_default()
 }
 
+/// Whether serde's `rename_all` rule gives a variant another name than it has on the wire.
 fn needs_rename(variant: &Variant, rule: &str) -> bool {
     let mut separated = String::new();
     for (index, c) in variant.name.char_indices() {
-        separated.extend((index > 0 && c.is_uppercase()).then_some('_').into_iter().chain([c]));
+        if index > 0 && c.is_uppercase() {
+            separated.push('_');
+        }
+        separated.push(c);
     }
     match rule {
         "" => variant.wire != variant.name,
@@ -262,45 +314,50 @@ fn needs_rename(variant: &Variant, rule: &str) -> bool {
 }
 
 fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String> {
-    let wire = &variant.wire;
-    let is_exact = wire.parse::<u16>().is_ok();
-    let statuses = if is_exact { wire.clone() } else { format!("{wire:?}") };
-    let status = format!("status({statuses})");
     match kind {
-        Kind::Errors if let Some(code) = &variant.code => {
-            let message = variant.name.to_snake_case().replace('_', " ");
-            let status = format!("status({statuses}, code = {})", code_literal(code));
-            vec![format!("error({message:?})"), status]
-        }
         Kind::Strings | Kind::Tagged(_) if needs_rename(variant, rule) => {
-            vec![format!("serde(rename = {wire:?})")]
+            vec![format!("serde(rename = {:?})", variant.wire)]
         }
-        Kind::Replies => vec![status],
-        Kind::Errors => {
-            let reason = if is_exact {
-                variant.name.to_snake_case().replace('_', " ")
-            } else {
-                "status {status}".to_owned()
-            };
-            match variant.fields.iter().find(|field| field.is_body()) {
-                Some(Field { name, ty, .. }) if ty.is(BYTES) => {
-                    let name = if name.is_empty() { "0" } else { name };
-                    vec![
-                        format!(
-                            "error(\"{reason}{{}}\", doudou_rt::imported::explanation(.{name}))"
-                        ),
-                        status,
-                    ]
-                }
-                Some(Field { name, .. }) => {
-                    let name = if name.is_empty() { "0" } else { name };
-                    let mut all = vec![format!("error(\"{reason}: {{{name}:?}}\")"), status];
-                    all.extend(variant.from_problem.then(|| "from_problem".to_owned()));
-                    all
-                }
-                None => vec![format!("error({reason:?})"), status, "body(none)".to_owned()],
-            }
-        }
+        Kind::Replies => vec![format!("status({})", status_literal(variant))],
+        Kind::Errors => error_attributes(variant),
         _ => Vec::new(),
     }
+}
+
+/// Returns the attributes of an error's variant: its message, its status, and options for its body.
+fn error_attributes(variant: &Variant) -> Vec<String> {
+    let statuses = status_literal(variant);
+    let words = variant.name.to_snake_case().replace('_', " ");
+    if let Some(code) = &variant.code {
+        let status = format!("status({statuses}, code = {})", code_literal(code));
+        return vec![format!("error({words:?})"), status];
+    }
+
+    let status = format!("status({statuses})");
+    // The variant for several statuses shows its field `status`.
+    let reason = if has_exact_status(variant) { words.as_str() } else { "status {status}" };
+    let Some(body) = variant.body() else {
+        return vec![format!("error({reason:?})"), status, "body(none)".to_owned()];
+    };
+    let name = if body.name.is_empty() { "0" } else { body.name.as_str() };
+    if body.ty.is(BYTES) {
+        let message = format!("error(\"{reason}{{}}\", doudou_rt::imported::explanation(.{name}))");
+        return vec![message, status];
+    }
+
+    let mut attributes = vec![format!("error(\"{reason}: {{{name}:?}}\")"), status];
+    if variant.from_problem {
+        attributes.push("from_problem".to_owned());
+    }
+    attributes
+}
+
+/// Whether a response has one status, instead of a range such as `4XX` or `default`.
+fn has_exact_status(variant: &Variant) -> bool {
+    variant.wire.parse::<u16>().is_ok()
+}
+
+/// Returns the argument of a response's `#[status]`: a number, or a string for a range.
+fn status_literal(variant: &Variant) -> String {
+    if has_exact_status(variant) { variant.wire.clone() } else { format!("{:?}", variant.wire) }
 }

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use doudou_model::declared::names;
 use sea_query::BinOper::{And, Custom, Equal, GreaterThan, SmallerThan};
 
-use crate::sql::tree::{Node, Right, Select, Sort};
+use crate::sql::tree::{Node, Right, Select, Sort, Term};
 use crate::value::Bound;
 
 /// The value of one sort key in a row.
@@ -41,6 +41,14 @@ impl SortValue {
             Self::ZeroDate => Right::ZeroDate,
         }
     }
+
+    /// Returns the condition that a term has this value.
+    fn equality(&self, term: Term) -> Node {
+        match self {
+            Self::Read(Bound::Null) => Node::IsNull(term, true),
+            _ => Node::Compare(term, Equal, self.to_right()),
+        }
+    }
 }
 
 /// Identifies a sort key within a cursor.
@@ -72,33 +80,57 @@ pub(super) fn read_cursor(
     cursor: &str,
     has_zero_dates: bool,
 ) -> Option<Vec<Node>> {
-    let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
+    let json = URL_SAFE_NO_PAD.decode(cursor).ok()?;
+    let parts: Vec<String> = serde_json::from_slice(&json).ok()?;
+    if !(required..=select.sorts.len()).contains(&parts.len()) {
+        return None;
+    }
+
+    // The condition that a row equals the cursor in all earlier sort keys.
     let mut tied = Node::Absent;
     let mut ranges = Vec::new();
     for (&sort, part) in select.sorts.iter().zip(&parts) {
-        let value = SortValue::from_tagged(part.strip_prefix(&label(select, sort))?)?;
-        let compare = |operator| Node::Compare(sort.term, operator, value.to_right());
-        let null = Node::IsNull(sort.term, true);
-        let beyond = compare(if sort.descending { SmallerThan } else { GreaterThan });
-        let is_nullable = select.is_nullable(sort.term.column);
-        let is_past_zero_dates =
-            has_zero_dates && (!sort.descending || matches!(value, SortValue::ZeroDate));
-        let (farthest_first, equal) = match (&value, sort.has_null_first()) {
-            (SortValue::Read(Bound::Null), true) => (vec![Node::IsNull(sort.term, false)], null),
-            (SortValue::Read(Bound::Null), false) => (vec![], null),
-            // In a column that is really `NOT NULL`, `IS NULL` would match the zero dates again.
-            (_, false) if is_nullable && is_past_zero_dates => {
-                let null = Node::Compare(sort.term, Custom("<=>"), Right::Value(Bound::Null));
-                (vec![null, beyond], compare(Equal))
-            }
-            (_, false) if is_nullable => (vec![null, beyond], compare(Equal)),
-            _ => (vec![beyond], compare(Equal)),
-        };
-        ranges.extend(farthest_first.into_iter().map(|range| tied.clone().combine(And, range)));
-        tied = tied.combine(And, equal);
+        let tagged = part.strip_prefix(&label(select, sort))?;
+        let value = SortValue::from_tagged(tagged)?;
+        for range in ranges_beyond(select, sort, &value, has_zero_dates) {
+            ranges.push(tied.clone().combine(And, range));
+        }
+        tied = tied.combine(And, value.equality(sort.term));
     }
+
+    // The more sort keys a row shares with the cursor, the sooner it follows.
     ranges.reverse();
-    (required..=select.sorts.len()).contains(&parts.len()).then_some(ranges)
+    Some(ranges)
+}
+
+/// Returns the conditions for the values that follow `value` in one sort key, the farthest first.
+fn ranges_beyond(
+    select: &Select,
+    sort: Sort,
+    value: &SortValue,
+    has_zero_dates: bool,
+) -> Vec<Node> {
+    if matches!(value, SortValue::Read(Bound::Null)) {
+        let not_null = Node::IsNull(sort.term, false);
+        return if sort.has_null_first() { vec![not_null] } else { Vec::new() };
+    }
+
+    let operator = if sort.descending { SmallerThan } else { GreaterThan };
+    let beyond = Node::Compare(sort.term, operator, value.to_right());
+    let nulls_follow = !sort.has_null_first() && select.is_nullable(sort.term.column);
+    if !nulls_follow {
+        return vec![beyond];
+    }
+
+    let is_past_zero_dates =
+        has_zero_dates && (!sort.descending || matches!(value, SortValue::ZeroDate));
+    let null = if is_past_zero_dates {
+        // In a column that is really `NOT NULL`, `IS NULL` would match the zero dates again.
+        Node::Compare(sort.term, Custom("<=>"), Right::Value(Bound::Null))
+    } else {
+        Node::IsNull(sort.term, true)
+    };
+    vec![null, beyond]
 }
 
 /// Returns the ranges of the rows after the one with this key.

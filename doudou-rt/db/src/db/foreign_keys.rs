@@ -21,76 +21,92 @@ impl Session<'_> {
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Result<Outcome> {
+        let shape = statement.shape;
+        // The rows of one insert all compute the same columns.
         if old.is_none()
-            && new.iter().take(1).flat_map(|row| &row.0).any(|(_, change)| change.reads_row())
+            && let Some(first) = new.first()
+            && first.0.iter().any(|(_, change)| change.reads_row())
         {
-            Box::pin(self.check_computed(statement.shape, new)).await?;
+            Box::pin(self.check_computed(shape, new)).await?;
         }
-        for skip in self.builder.skip_ids(statement.shape, new) {
+        for skip in self.builder.skip_ids(shape, new) {
             Box::pin(self.run(skip, false)).await?;
         }
-        if let Some(id) = self.builder.imported_id(statement.shape, new) {
+        if let Some(id) = self.builder.imported_id(shape, new) {
             return Box::pin(self.write_ids(statement, fetch, new, id)).await;
         }
-        match (statement.shape, self.run(statement, fetch).await) {
-            (shape, Err(Error::ForeignKey { constraint: None }))
-                if !self.builder.can.names_foreign_keys =>
-            {
-                Err(Error::ForeignKey {
-                    constraint: Box::pin(self.violated_key(shape, new, old)).await,
-                })
+
+        match self.run(statement, fetch).await {
+            Err(Error::ForeignKey { constraint: None }) if !self.builder.can.names_foreign_keys => {
+                let constraint = Box::pin(self.violated_key(shape, new, old)).await;
+                Err(Error::ForeignKey { constraint })
             }
-            (_, result) => result,
+            result => result,
         }
     }
 
+    /// Returns the name of the foreign key that a write has violated. Returns `None` if it finds
+    /// none, or if a query fails.
     async fn violated_key(
         &mut self,
         shape: &'static Shape,
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Option<String> {
-        let prefix = self.builder.prefix.clone();
-        let name =
-            |shape: &Shape, at| Some((shape.define)(&prefix).foreign_keys.swap_remove(at).name);
+        // A new value may refer to a missing parent.
         for (at, key) in shape.table().foreign_keys.iter().enumerate() {
             for changes in new {
                 let Some(parent) = parent(shape, key, changes) else { continue };
                 if self.select(&parent).await.ok()?.is_empty() {
-                    return name(shape, at);
+                    return Some(self.constraint_name(shape, at));
                 }
             }
         }
+
+        // Otherwise a child may still refer to one of the old rows.
+        let old = old?;
         for child in shape.domain.shapes {
             for (at, key) in child.table().foreign_keys.iter().enumerate() {
                 let action = if new.is_empty() { key.on_delete } else { key.on_update };
-                if shape.is_parent_of(key)
-                    && !key.is_virtual
-                    && !matches!(action, Some(Action::Cascade | Action::SetNull))
-                    && !self
-                        .run(self.builder.referrer(child, key, old?).ok()?, true)
-                        .await
-                        .ok()?
-                        .rows
-                        .is_empty()
-                {
-                    return name(child, at);
+                let follows_parent = matches!(action, Some(Action::Cascade | Action::SetNull));
+                if !shape.is_parent_of(key) || key.is_virtual || follows_parent {
+                    continue;
+                }
+                let query = self.builder.referrer(child, key, old).ok()?;
+                let referrers = self.run(query, true).await.ok()?.rows;
+                if !referrers.is_empty() {
+                    return Some(self.constraint_name(child, at));
                 }
             }
         }
         None
     }
+
+    /// Returns the name that a table's foreign key at a position has under the pool's table prefix.
+    fn constraint_name(&self, shape: &Shape, at: usize) -> String {
+        let mut table = (shape.define)(&self.builder.prefix);
+        table.foreign_keys.swap_remove(at).name
+    }
 }
 
 /// Returns the query for the row that `changes` refer to, if they set the whole foreign key.
 fn parent(shape: &Shape, key: &ForeignKey, changes: &Changes) -> Option<Select> {
-    let target =
-        shape.domain.shapes.iter().find(|target| target.is_parent_of(key) && !key.is_virtual)?;
-    let value = |name: &String| {
-        changes.value(shape.position(name)?).filter(|value| **value != Bound::Null).cloned()
-    };
+    if key.is_virtual {
+        return None;
+    }
+    let target = shape.domain.shapes.iter().find(|target| target.is_parent_of(key))?;
+
+    let mut values = Vec::new();
+    for name in &key.columns {
+        let value = changes.value(shape.position(name)?)?;
+        // A key with `NULL` refers to no row.
+        if *value == Bound::Null {
+            return None;
+        }
+        values.push(value.clone());
+    }
+
     let columns: Vec<usize> =
         key.references.iter().filter_map(|name| target.position(name)).collect();
-    let values = key.columns.iter().map(value).collect::<Option<_>>()?;
     Some(Select::new(Rows::by(target, &columns, values).with_deleted()))
 }

@@ -62,7 +62,7 @@ impl Db {
         let shared = &self.0.shared;
         let open = || async {
             let side = self.side_pool(1).await?;
-            // That state has the clock of a test.
+            // Both pools share the state of doudou-jobs, because it has the clock of a test.
             if let Some(state) = shared.job_state.get() {
                 side.0.shared.job_state.get_or_init(|| Arc::clone(state));
             }

@@ -26,12 +26,16 @@ impl Db {
 
     /// Returns the transaction that has adopted this handle, if any.
     pub(super) fn joined(&self) -> Option<Self> {
-        let is_own =
-            |db: &Self| self.0.pinned.is_none() && Arc::ptr_eq(&db.0.shared, &self.0.shared);
-        JOINED
-            .try_with(|db| is_own(db).then(|| db.clone()))
-            .ok()
-            .flatten()
-            .inspect(|_| self.note_tenant())
+        if self.0.pinned.is_some() {
+            return None;
+        }
+        let adopter = JOINED.try_with(|transaction| {
+            let is_same_pool = Arc::ptr_eq(&transaction.0.shared, &self.0.shared);
+            if is_same_pool { Some(transaction.clone()) } else { None }
+        });
+        let Ok(Some(transaction)) = adopter else { return None };
+
+        self.note_tenant();
+        Some(transaction)
     }
 }

@@ -38,13 +38,17 @@ fn marked_columns(shape: &Shape) -> Vec<usize> {
 /// Whether an update may outdate all marks of an account. Without a unique index, the only mark is
 /// that of the password, which may be in any text column.
 pub(super) fn changes_marks(shape: &Shape, changes: &Changes) -> bool {
-    let unique = marked_columns(shape);
-    let is_marked = |at| unique.contains(&at) || unique.is_empty() && shape.columns()[at].is_text();
-    changes.0.iter().any(|(at, _)| is_marked(*at))
+    let marked = marked_columns(shape);
+    if marked.is_empty() {
+        changes.0.iter().any(|(at, _)| shape.columns()[*at].is_text())
+    } else {
+        changes.0.iter().any(|(at, _)| marked.contains(at))
+    }
 }
 
 impl Session<'_> {
-    /// Returns the work that must follow an update of these accounts. It locks only what that does.
+    /// Returns the work that must follow an update of these accounts. To read them, it takes no
+    /// lock that the update doesn't take.
     pub(super) async fn removal_of_marks(&mut self, accounts: &Rows) -> Result<FollowUp> {
         let mut select = Select::new(accounts.clone());
         if !self.builder.can.sees_conflicts {
@@ -52,15 +56,15 @@ impl Session<'_> {
         }
         let found = self.select(&select).await?;
         let holders = self.shared.accounts.holders(accounts.shape, &found);
-        let queries: Vec<_> = holders
-            .chunks(BATCH)
-            .map(|some| {
-                let mut query = self.of_holders("SELECT id", some, true);
-                query.text += " AND kind = 'api-key' AND detail LIKE ?";
-                query.arguments.push(format!("%{MARKS}%").into());
-                query
-            })
-            .collect();
+
+        let mut queries = Vec::new();
+        for batch in holders.chunks(BATCH) {
+            let mut query = self.of_holders("SELECT id", batch, true);
+            query.text += " AND kind = 'api-key' AND detail LIKE ?";
+            query.arguments.push(format!("%{MARKS}%").into());
+            queries.push(query);
+        }
+
         let table = self.builder.own_table(LOGINS);
         let update = format!("UPDATE {table} SET detail = replace(detail, ?, ?) WHERE id = ?");
         Ok(Box::new(move |connection| {
@@ -74,6 +78,7 @@ impl Session<'_> {
     }
 }
 
+/// Runs the statement `update` for each API key whose id one of the `queries` finds.
 async fn remove_marks(
     connection: &mut Connection,
     queries: Vec<Script>,

@@ -9,9 +9,12 @@ use super::read::Build;
 use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
-use crate::sql::tree::{Node, Projection, Select, Sort, Term};
+use crate::sql::tree::{Node, Projection, Select};
 use crate::table::Keyed;
 use crate::value::{Bound, Fetched, Read as _};
+
+/// The number of rows that [`Db::stream`] reads at a time.
+const STREAM_BATCH_SIZE: u32 = 500;
 
 /// The result of [`Db::page`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +36,13 @@ pub struct Slice<T> {
     pub items: Vec<T>,
     /// The URL-safe cursor of the next page, if there is one. It reveals the last row's sort keys.
     pub next: Option<String>,
+}
+
+/// The batch that [`Db::stream`] reads next.
+struct NextBatch {
+    db: Db,
+    select: Select,
+    cursor: Option<String>,
 }
 
 impl<S: Tenancy> Db<S> {
@@ -131,21 +141,23 @@ impl<S: Tenancy> Db<S> {
         query: Q,
     ) -> impl Stream<Item = Result<T>> + Send + Unpin + use<S, T, Q> {
         let db = admit!(self, T);
-        let start = Some((db.clone(), db.prepare(query), None::<String>));
-        let batches = stream::try_unfold(start, |state| async move {
-            let Some((db, select, cursor)) = state else { return Ok::<_, Error>(None) };
-            let Slice { items, next } =
-                db.slice(Operation::Stream, select.clone(), cursor.as_deref(), 500).await?;
-            Ok(Some((
-                stream::iter(items.into_iter().map(Ok)),
-                next.map(|next| (db, select, Some(next))),
-            )))
+        let first = NextBatch { db: db.clone(), select: db.prepare(query), cursor: None };
+        let batches = stream::try_unfold(Some(first), |batch| async move {
+            let Some(NextBatch { db, select, cursor }) = batch else { return Ok::<_, Error>(None) };
+            let Slice { items, next } = db
+                .slice(Operation::Stream, select.clone(), cursor.as_deref(), STREAM_BATCH_SIZE)
+                .await?;
+
+            let rows = stream::iter(items.into_iter().map(Ok));
+            let next_batch = next.map(|cursor| NextBatch { db, select, cursor: Some(cursor) });
+            Ok(Some((rows, next_batch)))
         });
         Box::pin(batches.try_flatten())
     }
 }
 
 impl Db {
+    /// Returns the rows of a page, and the total of all pages. A row has `width` columns.
     async fn page_rows(
         &self,
         mut select: Select,
@@ -155,22 +167,25 @@ impl Db {
     ) -> Result<(Fetched, u64)> {
         check_pageable(&select, size)?;
         self.break_ties_by_tenant(&mut select);
-        let before =
+        let earlier_pages =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
         select.limit = Some(size.into());
-        select.offset = u64::from(before) * u64::from(size);
+        select.offset = u64::from(earlier_pages) * u64::from(size);
         let rows = self.read(Operation::Page, &|builder| builder.page(&select)).await?;
-        let total = match rows.len() {
-            1.. => rows.read(0, width)?,
-            0 if before == 0 => 0,
-            0 => {
-                self.count_rows(Operation::Page, &Select { limit: None, offset: 0, ..select })
-                    .await?
-            }
+
+        // The total is the last column of each row, so a page past the end needs a second query.
+        let total: u64 = if !rows.is_empty() {
+            rows.read(0, width)?
+        } else if earlier_pages == 0 {
+            0
+        } else {
+            let all_pages = Select { limit: None, offset: 0, ..select };
+            self.count_rows(Operation::Page, &all_pages).await?
         };
         Ok((rows, total))
     }
 
+    /// Returns up to `size` rows after a cursor; see [`Self::page_after`].
     pub(super) async fn slice<T: Keyed>(
         &self,
         operation: Operation,
@@ -178,6 +193,7 @@ impl Db {
         cursor: Option<&str>,
         size: u32,
     ) -> Result<Slice<T>> {
+        // Every cursor has these sort keys. The tenant, which may follow them, is optional.
         let required = select.sorts.len();
         self.break_ties_by_tenant(&mut select);
         let has_zero_dates = self.0.shared.pool.source.builder().can.has_zero_dates;
@@ -185,49 +201,72 @@ impl Db {
         let build: Build<'_> = &|builder| builder.select_ranges(&select, ranges.clone());
         let rows = self.read_like(Some(&select), operation, build).await?;
         let sorted_bytes = self.0.shared.pool.source.builder().can.sorted_bytes;
+
+        // A row beyond the page size shows that another page follows.
         let mut items: Vec<T> = rows.all()?;
         let following = if items.len() > size as usize { items.pop() } else { None };
         let Some((last, following)) = items.last().zip(following) else {
             return Ok(Slice { items, next: None });
         };
-        let sort_values = |item: &T, row: usize| {
-            let value = |&Sort { term: Term { column, .. }, .. }: &Sort| {
-                Ok(match select.formula(column) {
-                    _ if rows.0.is_zero_date(row, column) => SortValue::ZeroDate,
-                    Some(_) if rows.0.is_null(row, column) => SortValue::Read(Bound::Null),
-                    Some(formula) => SortValue::Read(rows.rebind(row, column, formula.field)?),
-                    None => SortValue::Read(item.bind_column(column)),
-                })
-            };
-            select.sorts.iter().map(value).collect::<Result<Vec<_>>>()
-        };
-        let values = sort_values(last, items.len() - 1)?;
+
+        let last_values = sort_values(&select, &rows, items.len() - 1, &|at| last.bind_column(at))?;
         // A cursor has the tenant only between two rows with one key, so other versions can read it.
         let is_repeated = |at: &usize| last.bind_column(*at) == following.bind_column(*at);
-        let has_tenant = values.len() > required && T::shape().key().iter().all(is_repeated);
-        let next = Some(write_cursor(&select, &values[..required + usize::from(has_tenant)]));
-        let mut pairs = values.into_iter().zip(sort_values(&following, items.len())?);
-        let is_tied =
-            |(one, other)| sorted_bytes.is_some_and(|bytes| share_prefix(one, other, bytes));
-        if next.as_deref() == cursor || pairs.any(is_tied) {
+        let has_tenant = last_values.len() > required && T::shape().key().iter().all(is_repeated);
+        let next = write_cursor(&select, &last_values[..required + usize::from(has_tenant)]);
+
+        let following_values =
+            sort_values(&select, &rows, items.len(), &|at| following.bind_column(at))?;
+        let mut pairs = last_values.into_iter().zip(following_values);
+        let may_skip_rows = sorted_bytes
+            .is_some_and(|bytes| pairs.any(|(one, other)| share_prefix(one, other, bytes)));
+        let is_stuck = cursor == Some(next.as_str());
+        if is_stuck || may_skip_rows {
             return Err(Error::Unsupported(format!(
                 "cannot page `{}` by key: a sort value is too long or inexact; use `page`",
                 T::shape().name()
             )));
         }
-        Ok(Slice { items, next })
+        Ok(Slice { items, next: Some(next) })
     }
 }
 
-/// Returns whether two values may share the leading bytes by which a server sorts them. It compares
-/// whole values, so a cursor could skip rows.
+/// Returns the value of each sort key in a row of the result. `field_value` returns a column of the
+/// row's struct, which lacks the formulas.
+fn sort_values(
+    select: &Select,
+    rows: &Fetched,
+    row: usize,
+    field_value: &dyn Fn(usize) -> Bound,
+) -> Result<Vec<SortValue>> {
+    let mut values = Vec::with_capacity(select.sorts.len());
+    for sort in &select.sorts {
+        let column = sort.term.column;
+        if rows.0.is_zero_date(row, column) {
+            values.push(SortValue::ZeroDate);
+            continue;
+        }
+        let value = match select.formula(column) {
+            Some(_) if rows.0.is_null(row, column) => Bound::Null,
+            Some(formula) => rows.rebind(row, column, formula.field)?,
+            None => field_value(column),
+        };
+        values.push(SortValue::Read(value));
+    }
+    Ok(values)
+}
+
+/// Returns whether two values may share the leading bytes by which a server sorts them. A cursor
+/// could then skip rows, because its condition compares whole values.
 fn share_prefix(one: SortValue, other: SortValue, bytes: usize) -> bool {
     let (SortValue::Read(one), SortValue::Read(other)) = (one, other) else { return false };
     // Up to four of the bytes hold the length.
     let bytes = bytes - 4;
     match (one, other) {
         (Bound::Text(a), Bound::Text(b)) => {
-            a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() > bytes / 4
+            let shared_characters = a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count();
+            // A character takes up to four bytes.
+            shared_characters > bytes / 4
         }
         (Bound::Bytes(a), Bound::Bytes(b)) => a.len() > bytes && a.get(..bytes) == b.get(..bytes),
         _ => false,
@@ -243,7 +282,8 @@ fn check_pageable(select: &Select, size: u32) -> Result<()> {
     if size == 0 { Err(Error::invalid("the page size must be at least 1")) } else { Ok(()) }
 }
 
-/// Returns the query for a page plus one row that shows whether more follow, and its ranges.
+/// Returns the query for a page plus one row that shows whether more follow, and the conditions for
+/// the rows after the cursor; see [`read_cursor`].
 fn continue_at(
     mut select: Select,
     required: usize,

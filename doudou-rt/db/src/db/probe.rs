@@ -29,20 +29,33 @@ impl Db {
     pub fn watched() -> Vec<Self> {
         let pools = POOLS.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let mut seen = HashSet::new();
-        let open = pools.iter().filter_map(Weak::upgrade).filter(|shared| {
-            let Shared { pool, options, .. } = &**shared;
-            !pool.is_closed() && seen.insert(format!("{:?} {}", options.target, options.prefix))
-        });
-        open.take(MAX_WATCHED)
-            .map(|shared| Self(Handle { pinned: None, shared, view: None }))
-            .collect()
+        let mut watched = Vec::new();
+        for shared in pools.iter().filter_map(Weak::upgrade) {
+            let Shared { pool, options, .. } = &*shared;
+            if pool.is_closed() {
+                continue;
+            }
+            let is_oldest = seen.insert(format!("{:?} {}", options.target, options.prefix));
+            if is_oldest {
+                watched.push(Self(Handle { pinned: None, shared, view: None }));
+            }
+            if watched.len() == MAX_WATCHED {
+                break;
+            }
+        }
+        watched
     }
 
     /// Returns the address of the server without the account and the schema, or `None` for a file.
     pub fn server(&self) -> Option<String> {
         let Shared { pool, options, .. } = &*self.0.shared;
-        let name = pool.is_remote.then(|| options.target.to_string())?;
-        Some(name.rsplit_once('/')?.0.rsplit_once('@')?.1.to_owned())
+        if !pool.is_remote {
+            return None;
+        }
+        let target = options.target.to_string();
+        let (account_and_address, _schema) = target.rsplit_once('/')?;
+        let (_account, address) = account_and_address.rsplit_once('@')?;
+        Some(address.to_owned())
     }
 
     /// Fails within three seconds if the server doesn't answer, or no longer accepts writes.

@@ -17,11 +17,13 @@ use crate::value::{Arguments, Bound, Read};
 /// Whether SQL is a single write, which has no effect if it fails. A procedure or a script may
 /// have committed a part.
 fn is_one_write(sql: &str) -> bool {
-    let first = sql.split_whitespace().next().unwrap_or_default();
-    ["INSERT", "UPDATE", "DELETE", "REPLACE", "WITH"]
-        .iter()
-        .any(|keyword| keyword.eq_ignore_ascii_case(first))
-        && !sql.trim_end().trim_end_matches(';').contains(';')
+    const KEYWORDS: [&str; 5] = ["INSERT", "UPDATE", "DELETE", "REPLACE", "WITH"];
+    let first_word = sql.split_whitespace().next().unwrap_or_default();
+    if !KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(first_word)) {
+        return false;
+    }
+    let may_be_script = sql.trim_end().trim_end_matches(';').contains(';');
+    !may_be_script
 }
 
 impl Db {
@@ -56,9 +58,9 @@ impl Db {
         let outcome =
             self.run_script(Operation::Query, sql, arguments.into_arguments(), true).await?;
         let error = match outcome.rows.all_by_name(outcome.has_star) {
+            Ok(rows) => return Ok(rows),
             Err(error) if outcome.writes => return Err(error.after_write()),
             Err(error) => error,
-            rows => return rows,
         };
         Err(Box::pin(self.after_query(sql, error)).await)
     }
@@ -78,7 +80,8 @@ impl Db {
         Ok(db.query(sql, (id,)).await?.pop())
     }
 
-    /// Converts the failure to read the rows of a query, if it calls a function that may write.
+    /// Turns the failure to read the rows of a query into [`Error::Unreturned`], if the query calls
+    /// a function that may write.
     async fn after_query(&self, sql: &str, error: Error) -> Error {
         let Some(search) = self.0.shared.pool.source.search(StoredCode::Functions(sql)) else {
             return error;
@@ -127,6 +130,7 @@ impl Db {
         Ok(outcome.affected)
     }
 
+    /// Warns of raw SQL that runs on a test's SQLite, in place of the program's server.
     fn note_raw_sql(&self, sql: &str) {
         if self.0.shared.options.is_stand_in {
             crate::sql::stand_in::warn(sql, self.0.view.as_deref());
@@ -145,10 +149,14 @@ impl Db {
             return Box::pin(self.read_anywhere(route, operation, Reading::Raw(sql, &arguments)))
                 .await;
         }
+
         let access = self.access(sql);
-        if access == Access::Unqueued && !(self.repeats_writes() && is_one_write(sql)) {
+        let is_queued_or_repeated =
+            access != Access::Unqueued || self.repeats_writes() && is_one_write(sql);
+        if !is_queued_or_repeated {
             return self.session(operation).await?.run_script(sql, arguments, fetch).await;
         }
+
         let sql = sql.to_owned();
         self.write(operation, access, move |session| {
             Box::pin(async move { session.run_script(&sql, arguments, fetch).await })
@@ -156,7 +164,7 @@ impl Db {
         .await
     }
 
-    /// Returns the needs of raw SQL on this handle.
+    /// Returns how raw SQL on this handle takes part in the queue of writes.
     pub(super) fn access(&self, sql: &str) -> Access {
         if self.is_queued() { self.0.shared.pool.source.access(sql) } else { Access::Unqueued }
     }
@@ -197,17 +205,20 @@ impl Session<'_> {
         let known = &self.shared.tenant_tables;
         known.warn_if_unknown(&self.builder, sql);
         let text = self.builder.bind_tenant(sql, &mut arguments, &known.all(), None)?.into_owned();
-        // In a transaction, the query could fix the snapshot too early.
+
+        // In a transaction, the query for views could take the snapshot too early.
         if known.reports.has_new_name.load(Ordering::Relaxed)
             && !is_pinned
             && self.checkout.connection()?.depth == 0
         {
             Box::pin(self.report_views()).await?;
         }
+
         let view = self.builder.view.as_deref();
         let is_own = view.is_some_and(|view| matches!(view.usage, Use::OwnTables));
         let settings = self.settings(true)?;
         let script = Script { text, arguments, fetch, is_pinned, is_own, settings };
+
         let start = Instant::now();
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
         let result = self.checkout.connection()?.run_script(script).await;

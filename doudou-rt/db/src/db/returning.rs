@@ -10,7 +10,7 @@ use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use super::unintended::warn_if_widened;
-use super::update::mark;
+use super::update::soft_delete_changes;
 use crate::driver::Access;
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes};
@@ -52,7 +52,7 @@ impl<S: Tenancy> Db<S> {
             Operation::DeleteReturning,
             RowType::of::<T>(),
             rows,
-            mark(T::shape()),
+            soft_delete_changes(T::shape()),
         );
         Box::pin(deleted.map_ok(AnyRow::all_typed))
     }

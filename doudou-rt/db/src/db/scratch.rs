@@ -53,17 +53,17 @@ impl Db {
                 is_stand_in,
                 ..Options::new(url)?
             };
-            let declared = |name: &str| {
-                Ok(zone.clone().filter(|_| name == TIME_ZONE.about.name).map(Variable::exported))
+            let lookup = |name: &str| {
+                let value = if name == TIME_ZONE.about.name { zone.clone() } else { None };
+                Ok(value.map(Variable::exported))
             };
-            options
-                .target
-                .read_zone(&declared)
-                .map_err(|error| Error::Config(error.to_string()))?;
+            options.target.read_zone(&lookup).map_err(|error| Error::Config(error.to_string()))?;
+
             let name = format!("doudou_test_{:016x}", doudou_context::random());
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);
             let scratch = Scratch { beside, name, runtime: Handle::current() };
+
             let db = Self::connect_with(options).await?;
             db.0.shared.cleanup.get_or_init(|| Box::new(scratch));
             db.sync(tables).await.map(|()| db)
@@ -87,6 +87,7 @@ impl Drop for Scratch {
     fn drop(&mut self) {
         let beside = self.beside.clone();
         let name = std::mem::take(&mut self.name);
+        // Nothing is sent. The channel closes when the thread has finished.
         let (running, ended) = mpsc::channel::<()>();
         let removal = Removal(Some(thread::spawn(move || {
             if remove(&beside, &name).is_none() {
@@ -114,6 +115,8 @@ struct Removal(Option<JoinHandle<()>>);
 
 impl Drop for Removal {
     fn drop(&mut self) {
-        let _ = self.0.take().map(JoinHandle::join);
+        if let Some(thread) = self.0.take() {
+            let _ = thread.join();
+        }
     }
 }

@@ -16,6 +16,7 @@ use crate::sql::tree::{Rows, Select};
 use crate::sql::{Builder, Effect, Statement};
 use crate::value::Fetched;
 
+/// One operation, with the connection that is reserved for it.
 pub(super) struct Session<'a> {
     pub(super) checkout: Checkout,
     pub(super) builder: Builder,
@@ -30,6 +31,7 @@ pub(super) struct Session<'a> {
 }
 
 impl Session<'_> {
+    /// Runs a statement with the settings of the handle. `fetch` says that its rows are needed.
     pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
         if let Some(view) = &self.builder.view {
             let is_raw = self.builder.has_raw_query.load(Ordering::Relaxed);
@@ -39,6 +41,7 @@ impl Session<'_> {
             self.shared.tenant_tables.note_use(statement.shape);
         }
         statement.has_raw_arguments = self.builder.has_raw_arguments.load(Ordering::Relaxed);
+
         let table = statement.shape.name();
         let text = statement.text.clone();
         let start = Instant::now();
@@ -141,9 +144,11 @@ impl Shared {
         }
         recording::add_statement(builder.can.name, sql, start, elapsed, is_ok);
         tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
+
         if elapsed >= self.options.slow {
-            let mark = sql.chars().nth(2000).map_or("", |_| "…");
-            let message = format!("slow statement: {sql:.2000}{mark}");
+            let is_truncated = sql.chars().nth(2000).is_some();
+            let ellipsis = if is_truncated { "…" } else { "" };
+            let message = format!("slow statement: {sql:.2000}{ellipsis}");
             match doudou_context::Current::get().request_id() {
                 Some(request_id) => {
                     doudou_text::log!(WARN, table, operation, request_id, ?elapsed, "{message}");

@@ -37,7 +37,8 @@ impl Db {
     #[doc(hidden)]
     pub fn narrowed<T: Table>(&self, tenant: &str) -> Option<Self> {
         if !self.has_all_tenants() {
-            return self.tenant_id().is_none_or(|own| own == tenant).then(|| self.clone());
+            let has_other_tenant = self.tenant_id().is_some_and(|id| id != tenant);
+            return if has_other_tenant { None } else { Some(self.clone()) };
         }
         let id = match T::shape().table().tenant()?.ty {
             Type::Int { .. } => Bound::Integer(tenant.parse().ok()?),
@@ -50,21 +51,21 @@ impl Db {
     /// Appends the tenant to the order of a query that may find one key in several tenants.
     pub(super) fn break_ties_by_tenant(&self, select: &mut Select) {
         let shape = select.rows.shape;
-        if let Some(tenant) = shape.tenant().filter(|_| self.spans_shards(shape))
+        if let Some(tenant) = shape.tenant()
+            && self.spans_shards(shape)
             && !shape.key().contains(&tenant)
             && select.groups().is_none()
             && let Some(&Sort { descending, .. }) = select.sorts.last()
         {
-            select
-                .sorts
-                .push(Sort { breaks_ties: true, ..Sort::new(Term::column(tenant), descending) });
+            let by_tenant = Sort::new(Term::column(tenant), descending);
+            select.sorts.push(Sort { breaks_ties: true, ..by_tenant });
         }
     }
 }
 
 impl Session<'_> {
-    /// Keeps a deletion of logins from those of another tenant's account with the same key. A row
-    /// of the kind `tenant` names the tenant of its parent.
+    /// Restricts a deletion of logins, so that it skips those of another tenant's account with the
+    /// same key. A row of the kind `tenant` names the tenant of its parent.
     pub(super) fn spare_other_tenants(&self, accounts: &Shape, deletion: &mut Script) {
         if let Reach::One(_, tenant) = self.builder.reach()
             && self.builder.key_omits_shard(accounts)

@@ -99,16 +99,7 @@ impl Db {
     }
 
     fn of_tenant(&self, id: Bound) -> Self {
-        let text: Arc<str> = match &id {
-            Bound::Text(text) => text.as_str().into(),
-            Bound::Integer(number) if let Ok(number) = i64::try_from(*number) => {
-                itoa::Buffer::new().format(number).into()
-            }
-            Bound::Uuid(uuid) => {
-                uuid.hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer()).into()
-            }
-            _ => id.to_tagged()[1..].into(),
-        };
+        let text = tenant_text(&id);
         Current::set_tenant(&text);
         recording::set_tenant(&text);
         let db = self.with_reach(Reach::One(id, text));
@@ -116,6 +107,7 @@ impl Db {
         db
     }
 
+    /// Records this handle's tenant for an enclosing [`Self::with_used_tenants`].
     pub(super) fn note_tenant(&self) {
         let _ = USED.try_with(|used| used.borrow_mut().extend(self.tenant_id().map(str::to_owned)));
     }
@@ -129,7 +121,9 @@ impl Db {
     /// Returns the id of a row's tenant, as [`tenant_id`](Self::tenant_id) spells it.
     #[doc(hidden)]
     pub fn tenant_of<T: Table>(row: &T) -> Option<String> {
-        Some(row.bind_column(T::shape().tenant()?).to_tagged().split_off(1))
+        let id = row.bind_column(T::shape().tenant()?);
+        // The first character is the tag of the type.
+        Some(id.to_tagged().split_off(1))
     }
 
     /// Returns the id of this handle's tenant.
@@ -171,8 +165,23 @@ impl Db {
     }
 }
 
+/// Spells the id of a tenant as [`Bound::to_tagged`] does, without the tag of its type. The common
+/// types need no intermediate `String`.
+fn tenant_text(id: &Bound) -> Arc<str> {
+    match id {
+        Bound::Text(text) => text.as_str().into(),
+        Bound::Integer(number) if let Ok(number) = i64::try_from(*number) => {
+            itoa::Buffer::new().format(number).into()
+        }
+        Bound::Uuid(uuid) => {
+            uuid.hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer()).into()
+        }
+        _ => id.to_tagged()[1..].into(),
+    }
+}
+
 impl Session<'_> {
-    /// Makes the following statements those of a handle.
+    /// Gives the following statements the tenant and the settings of a handle.
     #[inline]
     pub(super) fn assume(&mut self, view: Option<&Arc<View>>) {
         self.builder.assume(view, &self.shared.tenant_tables);
@@ -189,6 +198,7 @@ impl Session<'_> {
                 "the workers of Citus don't get the values of `with_setting`; pass them as arguments".into(),
             ));
         }
+
         let options = &self.shared.options;
         if is_raw && let (Reach::One(_, id), Some(role)) = (&view.reach, &options.tenant_role) {
             if settings.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
@@ -199,6 +209,7 @@ impl Session<'_> {
             }
             settings.extend(backend::admin(&options.target)?.tenant_settings(role, id)?);
         }
+
         if !settings.is_empty() && !self.builder.can.has_local_settings {
             let name = self.builder.can.name;
             return Err(Error::Unsupported(format!(

@@ -17,9 +17,9 @@ use crate::error::{Error, Result};
 use crate::options::Isolation;
 
 /// The most repeats of an operation that has lost a conflict.
-const CONFLICTS: u32 = 30;
+const MAX_CONFLICTS: u32 = 30;
 /// The most repeats of an operation that a read-only server has refused. Each gets a new connection.
-const REFUSALS: u32 = 2;
+const MAX_REFUSALS: u32 = 2;
 
 /// Waits at most 128 ms. A random pause keeps the same transactions from colliding again.
 async fn pause(retries: u32) {
@@ -36,19 +36,20 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// Returns whether to run the operation again, after a pause. Both errors show that it had no
-    /// effect.
+    /// Counts a failure, and returns whether to run the operation again. If so, it pauses first.
     pub(super) async fn follow(&mut self, error: &Error) -> bool {
-        let (count, most) = match error {
-            Error::Deadlock => (&mut self.conflicts, CONFLICTS),
-            Error::ReadOnly => (&mut self.refusals, REFUSALS),
+        // Both errors show that the operation had no effect.
+        let (count, limit) = match error {
+            Error::Deadlock => (&mut self.conflicts, MAX_CONFLICTS),
+            Error::ReadOnly => (&mut self.refusals, MAX_REFUSALS),
             _ => return false,
         };
         *count += 1;
-        *count <= most && {
-            Box::pin(pause(*count)).await;
-            true
+        if *count > limit {
+            return false;
         }
+        Box::pin(pause(*count)).await;
+        true
     }
 }
 
@@ -235,6 +236,8 @@ impl<S: Tenancy> Db<S> {
         }
     }
 
+    /// Runs a closure in a transaction once. `retry` is set if a deadlock ended an outermost
+    /// transaction.
     async fn attempt<T, E, F>(
         &self,
         settings: Transaction,
@@ -249,6 +252,8 @@ impl<S: Tenancy> Db<S> {
         let open = db.open(settings).await?;
         let pinned = Pinned { slot: Arc::clone(&open.slot), depth: open.depth + 1 };
         let inner = S::typed(db.pinned_to(Some(pinned)));
+
+        // Inside the closure, both this handle and the pool fail with `Error::Outside`.
         let mut outside = OUTSIDE.try_with(Vec::clone).unwrap_or_default();
         outside.extend([db.identity(), Arc::as_ptr(&db.0.shared).addr()]);
         let result = OUTSIDE.scope(outside, body(inner)).await;

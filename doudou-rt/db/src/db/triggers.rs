@@ -8,6 +8,7 @@ use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::StoredCode;
 use crate::error::{Error, Result};
+use crate::sql::Statement;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::Shape;
 use crate::value::{Bound, Fetched};
@@ -16,31 +17,49 @@ impl Session<'_> {
     /// Updates the row that an upsert conflicts with although it has other values, as after a
     /// trigger that normalizes them. Returns `None` if the database cannot name that row.
     pub(super) async fn patch_conflict(&mut self, upsert: &Upsert) -> Result<Option<Fetched>> {
-        let Upsert { shape, index, among, changes, row_type, .. } = upsert;
-        let mut row = upsert.row.clone();
-        add_lost_defaults(&mut row, shape, &self.builder.layout(shape).columns);
-        // A row that only shares a prefix is another row.
-        let index = shape
-            .index(index.name)
-            .filter(|index| index.parts.iter().all(|part| part.prefix.is_none()));
-        // In an index that spans tenants, the probe could lock another tenant's row.
-        let tenant = self.builder.tenant(shape)?.map(|(column, _)| column);
-        let index = index.filter(|_| tenant.is_none_or(|column| upsert.columns.contains(&column)));
-        let probe = index.and_then(|index| self.builder.conflict(shape, row, index));
-        let Some(probe) = probe.filter(|_| !shape.key().is_empty()) else { return Ok(None) };
+        let Upsert { shape, among, changes, row_type, .. } = upsert;
+        let Some(probe) = self.conflict_probe(upsert)? else { return Ok(None) };
+
+        // The probe is a write, so it is always undone.
         self.begin().await?;
         let reported = self.run(probe, true).await;
         let reported = self.undo_failed(reported).await?;
         self.checkout.connection()?.roll_back(self.depth).await?;
-        let key = match reported.id {
-            _ if !reported.rows.is_empty() => row_type.read_key(&reported.rows)?,
-            0 => return Ok(None),
-            id => vec![id.into()],
+
+        // A database without `RETURNING` reports the row as the id of the insert.
+        let key = if !reported.rows.is_empty() {
+            row_type.read_key(&reported.rows)?
+        } else if reported.id != 0 {
+            vec![reported.id.into()]
+        } else {
+            return Ok(None);
         };
         match self.patch(among, shape.key(), key, changes).await {
             Err(Error::NotFound { .. }) => Ok(None),
             result => result.map(Some),
         }
+    }
+
+    /// Returns an insert of the upsert's row that reports the row which it conflicts with. Returns
+    /// `None` if the database, the table or the index doesn't allow that.
+    fn conflict_probe(&self, upsert: &Upsert) -> Result<Option<Statement>> {
+        let shape = upsert.shape;
+        // In an index that spans tenants, the probe could lock another tenant's row.
+        if let Some((tenant, _)) = self.builder.tenant(shape)?
+            && !upsert.columns.contains(&tenant)
+        {
+            return Ok(None);
+        }
+        let Some(index) = shape.index(upsert.index.name) else { return Ok(None) };
+        // A row that only shares a prefix is another row.
+        let has_prefix = index.parts.iter().any(|part| part.prefix.is_some());
+        if has_prefix || shape.key().is_empty() {
+            return Ok(None);
+        }
+
+        let mut row = upsert.row.clone();
+        add_lost_defaults(&mut row, shape, &self.builder.layout(shape).columns);
+        Ok(self.builder.conflict(shape, row, index))
     }
 
     /// Returns the row of an update that reported none, if it has the new values all the same.
@@ -51,13 +70,16 @@ impl Session<'_> {
             Err(missing @ Error::NotFound { .. })
                 if matches!(self.operation, Operation::Patch | Operation::Update) =>
             {
-                self.refuse_skipped(rows, false).await.and(Err(missing))
+                let on_delete = false;
+                self.refuse_skipped(rows, on_delete).await?;
+                Err(missing)
             }
             result => result,
         }
     }
 
-    /// Fails if a write reported no row although that exists, and a trigger may have taken its place.
+    /// Fails if a write reported no row although the row exists, and a trigger may have run instead
+    /// of the write. `on_delete` says that the statement was a `DELETE`, and not an `UPDATE`.
     pub(super) async fn refuse_skipped(&mut self, rows: Rows, on_delete: bool) -> Result<()> {
         let table = &self.builder.full_name(rows.shape);
         let Some(search) =
@@ -86,6 +108,7 @@ impl Session<'_> {
         {
             return missing;
         }
+
         for (at, change) in &changes.0 {
             let test = match change {
                 Change::To(Bound::Null) => Node::IsNull(Term::column(*at), true),
@@ -120,6 +143,7 @@ impl Session<'_> {
             }
             let rows = Rows::by(shape, shape.key(), values).with_deleted();
             let found = self.select(&Select::new(rows)).await;
+            // The read has reset this, but `decode` must know that the write came before it.
             self.has_written = true;
             if let Ok(found) = found
                 && !found.is_empty()
@@ -134,11 +158,13 @@ impl Session<'_> {
         )))
     }
 
+    /// Returns the id that the session last generated for a column, if the database can tell.
     async fn last_id(&mut self, shape: &'static Shape, column: usize) -> Result<Option<i64>> {
-        let keeps_session = self.checkout.connection()?.physical()?.keeps_session();
-        match self.builder.last_id(shape, column).filter(|_| keeps_session) {
-            Some(query) => self.run(query, true).await?.rows.first(),
-            None => Ok(None),
+        // Behind a pooler, the query could run in another session than the insert.
+        if !self.checkout.connection()?.physical()?.keeps_session() {
+            return Ok(None);
         }
+        let Some(query) = self.builder.last_id(shape, column) else { return Ok(None) };
+        self.run(query, true).await?.rows.first()
     }
 }

@@ -10,14 +10,14 @@ use crate::table::Shape;
 
 /// Warns, once for each set of columns, of a filter that an index could serve but none does.
 pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
-    let mut columns = BTreeSet::new();
-    if !options.warn_unindexed
-        || rows.shape.table().is_view
-        || is_indexed(rows.shape, &rows.node, &mut columns)
-        || columns.is_empty()
-    {
+    if !options.warn_unindexed || rows.shape.table().is_view {
         return;
     }
+    let mut columns = BTreeSet::new();
+    if is_indexed(rows.shape, &rows.node, &mut columns) || columns.is_empty() {
+        return;
+    }
+
     let table = rows.shape.name();
     if doudou_text::is_first(module_path!(), &format!("{table} {columns:?}"), 1000) {
         doudou_text::log!(
@@ -29,8 +29,10 @@ pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
     }
 }
 
+/// Whether an index may serve a condition. Adds the columns that lack one to `lacking`.
 fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'static str>) -> bool {
     let term = match node {
+        // An `AND` needs an index for one of its operands, and an `OR` for each.
         Node::List(BinOper::And, nodes) => {
             return nodes.iter().any(|node| is_indexed(shape, node, lacking));
         }
@@ -40,17 +42,17 @@ fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'stati
         | Node::InQuery(term, _)
         | Node::IsNull(term, _)
         | Node::Matches(term, Pattern::StartsWith, _) => term,
-        other => {
-            return matches!(
-                other,
-                Node::Has(..) | Node::Search(_) | Node::Raw(..) | Node::With(..)
-            );
-        }
+        // These aren't examined, and count as indexed.
+        Node::Has(..) | Node::Search(_) | Node::Raw(..) | Node::With(..) => return true,
+        _ => return false,
     };
     let Term { column, function: None } = term else { return false };
+
     let name = &shape.columns()[*column].name;
     let indexed = shape.indexes().any(|index| shape.leads(index, name))
         || shape.table().foreign_keys.iter().any(|key| key.columns.first() == Some(name));
-    lacking.extend((!indexed).then_some(&**name));
+    if !indexed {
+        lacking.insert(name.as_str());
+    }
     indexed
 }

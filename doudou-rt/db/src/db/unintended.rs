@@ -39,33 +39,38 @@ fn forced_result(node: &Node) -> Option<bool> {
     match node {
         Node::In(_, values) if values.is_empty() => Some(false),
         Node::Includes { needs_all, elements, .. } if elements.is_empty() => Some(*needs_all),
-        Node::Matches(_, pattern, text) => {
-            (text.is_empty() && !matches!(pattern, Pattern::Like)).then_some(true)
+        // Every text contains the empty one, and starts and ends with it.
+        Node::Matches(_, pattern, text) if text.is_empty() && *pattern != Pattern::Like => {
+            Some(true)
         }
         Node::With(_, node) => forced_result(node),
         Node::Not(node) => forced_result(node).map(|result| !result),
         Node::List(operator, nodes) => {
+            // One true operand decides an `OR`, and one false operand an `AND`.
             let decisive = *operator == BinOper::Or;
-            let mut result = Some(!decisive);
-            for own in nodes.iter().map(forced_result) {
-                if own == Some(decisive) {
-                    return own;
+            let mut all_are_forced = true;
+            for operand in nodes {
+                match forced_result(operand) {
+                    Some(result) if result == decisive => return Some(decisive),
+                    Some(_) => {}
+                    None => all_are_forced = false,
                 }
-                result = result.and(own);
             }
-            result
+            if all_are_forced { Some(!decisive) } else { None }
         }
         _ => None,
     }
 }
 
 impl Session<'_> {
-    /// Examines the existing row that an upsert is about to update.
+    /// Warns if the existing row that an upsert is about to update is soft-deleted, or spells the
+    /// key differently.
     pub(super) fn warn_of_match(&self, upsert: &Upsert, found: &Fetched, row: usize) {
         let shape = upsert.shape;
         if let Some(column) = shape.deleted {
             self.warn_if_restored(upsert, found, row, column);
         }
+
         if !self.builder.can.ignores_case || shape.table().collation.is_some() {
             return;
         }
@@ -90,22 +95,24 @@ impl Session<'_> {
 
     /// Warns if an upsert restores a row unasked. The result's column `at` has the row's old mark.
     pub(super) fn warn_if_restored(&self, upsert: &Upsert, found: &Fetched, row: usize, at: usize) {
-        let Some((column, live)) = upsert.shape.live().filter(|_| upsert.restores_unasked) else {
+        if !upsert.restores_unasked {
             return;
-        };
-        let column = &upsert.shape.columns()[column];
-        let is_not = |number: u32| {
+        }
+        let Some((position, live)) = upsert.shape.live() else { return };
+        let column = &upsert.shape.columns()[position];
+
+        let differs_from = |number: u32| {
             if column.is_text() {
-                found.read::<String>(row, at).is_ok_and(|own| own != number.to_string())
+                found.read::<String>(row, at).is_ok_and(|mark| mark != number.to_string())
             } else {
-                found.read::<bool>(row, at).is_ok_and(|own| own != (number == 1))
+                found.read::<bool>(row, at).is_ok_and(|mark| mark != (number == 1))
             }
         };
         let is_null = found.0.is_null(row, at);
         let was_deleted = match live {
             Live::Null => !is_null,
-            Live::NullOrZero => !is_null && is_not(0),
-            Live::Number(number) => is_null || is_not(number),
+            Live::NullOrZero => !is_null && differs_from(0),
+            Live::Number(number) => is_null || differs_from(number),
         };
         if was_deleted {
             warn_once(format!(

@@ -23,13 +23,15 @@ use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::{Keyed, Mark, Marker, Shape, Table};
 use crate::value::{Bound, Fetched};
 
-fn found(shape: &'static Shape, rows: u64) -> Result<()> {
+/// Fails with [`Error::NotFound`] if the number of matching rows is 0.
+fn require_match(shape: &'static Shape, rows: u64) -> Result<()> {
     if rows == 0 { Err(Error::NotFound { table: shape.name() }) } else { Ok(()) }
 }
 
 /// Returns the changes that mark a row as deleted, if the table has a column for that.
-pub(super) fn mark(shape: &Shape) -> Option<Changes> {
+pub(super) fn soft_delete_changes(shape: &Shape) -> Option<Changes> {
     shape.deleted?;
+
     let mut changes = Changes(Vec::new());
     for Marker { column, mark, .. } in shape.markers() {
         let change = match mark {
@@ -44,10 +46,13 @@ pub(super) fn mark(shape: &Shape) -> Option<Changes> {
         };
         changes.set(column, change);
     }
-    if let Some(now) = shape.local_time.map(|clock| clock()) {
-        for (at, other) in shape.columns().iter().enumerate() {
-            let gets_time = other.is_touched() || matches!(changes.get(at), Some(Change::Now));
-            if gets_time && other.ty != declared::Type::Instant {
+
+    // With `local_time`, the times without a zone come from the clock of this process.
+    if let Some(local_clock) = shape.local_time {
+        let now = local_clock();
+        for (at, column) in shape.columns().iter().enumerate() {
+            let gets_time = column.is_touched() || matches!(changes.get(at), Some(Change::Now));
+            if gets_time && column.ty != declared::Type::Instant {
                 changes.set(at, Change::To(Bound::DateTime(now)));
             }
         }
@@ -169,7 +174,9 @@ impl<S: Tenancy> Db<S> {
         async move {
             let shape = T::shape();
             let rows = Rows::by(shape, shape.key(), T::bind_key(key));
-            found(shape, db.change_rows(Operation::Delete, rows, mark(shape)).await?)
+            let deleted =
+                db.change_rows(Operation::Delete, rows, soft_delete_changes(shape)).await?;
+            require_match(shape, deleted)
         }
     }
 
@@ -182,7 +189,7 @@ impl<S: Tenancy> Db<S> {
         let db = admit!(self, mut T);
         async move {
             let rows = Rows { with_deleted: false, ..condition.0 };
-            db.change_where(Operation::DeleteWhere, rows, mark(T::shape())).await
+            db.change_where(Operation::DeleteWhere, rows, soft_delete_changes(T::shape())).await
         }
     }
 
@@ -222,16 +229,20 @@ impl Db {
         changes
             .0
             .retain(|(at, _)| !shape.key().contains(at) && !layout.columns[*at].is_maintained());
+
         let mut rows = Rows::by(shape, shape.key(), key);
-        if let Some(tenant) = shape.tenant().filter(|_| self.spans_shards(shape))
+        if let Some(tenant) = shape.tenant()
+            && self.spans_shards(shape)
             && let Some(id) = changes.value(tenant)
         {
             // A row can't leave its shard, so its tenant is a part of its key.
             rows = rows.having(&[tenant], vec![id.clone()]);
             changes.0.retain(|(at, _)| *at != tenant);
         }
+
         if changes.0.is_empty() {
-            return found(shape, self.count_rows(Operation::Update, &Select::new(rows)).await?);
+            let matches = self.count_rows(Operation::Update, &Select::new(rows)).await?;
+            return require_match(shape, matches);
         }
         self.write(Operation::Update, Access::Shared, move |session| {
             Box::pin(async move {
@@ -247,7 +258,7 @@ impl Db {
         .await
     }
 
-    /// Updates rows, or deletes them if `changes` is `None`.
+    /// Updates rows, or deletes them if `changes` is `None`. Returns the number of matching rows.
     pub(super) async fn change_rows(
         &self,
         operation: Operation,
@@ -259,22 +270,26 @@ impl Db {
         }
         self.write(operation, Access::Shared, move |session| {
             Box::pin(async move {
-                let may_repeat =
-                    operation == Operation::Delete && session.builder.may_repeat_keys(rows.shape);
+                let is_delete_by_key = operation == Operation::Delete;
+                // If the key matches the rows of several tenants, the delete must be undone.
+                let may_repeat = is_delete_by_key && session.builder.may_repeat_keys(rows.shape);
                 if may_repeat {
                     session.begin().await?;
                 }
+
                 let result = match &changes {
                     Some(changes) => session.update(&rows, changes, false).await,
                     None => session.delete(&rows).await,
                 };
-                let mut count = result.map(|done| done.affected);
-                if may_repeat && matches!(count, Ok(2..)) {
-                    count = Err(ambiguous(rows.shape));
-                } else if operation == Operation::Delete && matches!(count, Ok(0)) {
-                    count =
-                        Box::pin(session.refuse_skipped(rows, changes.is_none())).await.and(count);
-                }
+                let count = match result.map(|done| done.affected) {
+                    Ok(2..) if may_repeat => Err(ambiguous(rows.shape)),
+                    Ok(0) if is_delete_by_key => {
+                        // A soft delete fires the triggers of an update.
+                        let on_delete = changes.is_none();
+                        Box::pin(session.refuse_skipped(rows, on_delete)).await.map(|()| 0)
+                    }
+                    other => other,
+                };
                 session.end(count).await
             })
         })
@@ -314,18 +329,20 @@ impl Session<'_> {
             Box::pin(self.end_logins(accounts)).await?;
         }
         let statement = self.builder.update(rows, changes, returning)?;
-        let is_computed = |change: &&(usize, Change)| {
-            matches!(change.1, Change::By(_) | Change::From(_) | Change::Computed(_))
-        };
-        for (at, change) in changes.0.iter().filter(is_computed) {
+
+        // A computed value that its field couldn't read is refused before it is written.
+        for (at, change) in &changes.0 {
+            if !matches!(change, Change::By(_) | Change::From(_) | Change::Computed(_)) {
+                continue;
+            }
             let layout = self.builder.layout(rows.shape);
-            let column = &layout.columns[*at];
             if layout.admits_unreadable(*at) {
                 self.begin().await?;
                 let preview = self.builder.preview(rows, *at, change.clone())?;
-                column.check_all(&self.run(preview, true).await?.rows)?;
+                layout.columns[*at].check_all(&self.run(preview, true).await?.rows)?;
             }
         }
+
         let mut follow_up = None;
         if self.shared.accounts.has(rows.shape) && changes_marks(rows.shape, changes) {
             follow_up = Some(Box::pin(self.removal_of_marks(rows)).await?);
@@ -355,6 +372,29 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Turns the `values` of a key into those that its `columns` have after an update. Fails if the
+    /// database would compute one.
+    fn apply_to_key(
+        &self,
+        shape: &'static Shape,
+        columns: &[usize],
+        values: &mut [Bound],
+        changes: &Changes,
+    ) -> Result<()> {
+        for (column, value) in columns.iter().zip(values) {
+            match changes.get(*column) {
+                Some(Change::To(new)) => *value = self.builder.stored(shape, *column, new),
+                Some(_) => {
+                    return Err(Error::Unsupported(
+                        "`patch` cannot compute a key; use `update_where`".into(),
+                    ));
+                }
+                None => {}
+            }
+        }
+        Ok(())
+    }
+
     /// Updates and returns the row that has `values` in `columns`, which are unique `among` some
     /// rows. It may leave a transaction for [`Self::end`].
     pub(super) async fn patch(
@@ -370,44 +410,42 @@ impl Session<'_> {
         let only_one = |stored: Fetched| {
             if may_repeat && stored.len() > 1 { Err(ambiguous(shape)) } else { Ok(stored) }
         };
+
         if changes.0.is_empty() {
             if may_repeat && columns == shape.key() {
                 // Rows can't be locked across shards.
                 let stored = self.select(&Select::new(rows)).await?;
-                return found(shape, stored.len() as u64).and(only_one(stored));
+                require_match(shape, stored.len() as u64)?;
+                return only_one(stored);
             }
             return self.read_back(rows).await;
         }
-        let old_values =
-            columns.iter().any(|at| changes.get(*at).is_some()).then(|| values.clone());
-        for (column, value) in columns.iter().zip(&mut values) {
-            match changes.get(*column) {
-                Some(Change::To(new)) => *value = self.builder.stored(shape, *column, new),
-                Some(_) => {
-                    return Err(Error::Unsupported(
-                        "`patch` cannot compute a key; use `update_where`".into(),
-                    ));
-                }
-                None => {}
-            }
-        }
+
+        // Without `RETURNING`, the row is read back by the key that it has after the update.
         let source = RowSource::new(self.builder.can.update_returns);
         let returning = source == RowSource::Returning;
-        let old_values = old_values.filter(|old| !returning && *old != values);
-        let stored = Rows::by(shape, columns, values).with_deleted();
+        let sets_key = columns.iter().any(|at| changes.get(*at).is_some());
+        let old_key = if sets_key && !returning { Some(values.clone()) } else { None };
+        self.apply_to_key(shape, columns, &mut values, changes)?;
+        let replaced_key = old_key.filter(|old| *old != values);
+        let by_new_key = Rows::by(shape, columns, values).with_deleted();
+
         // If another row has the new key, the update can succeed only through a trigger that changes it.
         let mut is_taken = false;
-        if let Some(old) = &old_values {
-            let other = Node::Not(Box::new(Rows::by(shape, columns, old.clone()).node));
-            let other = Rows { node: stored.node.clone().combine(BinOper::And, other), ..stored };
-            is_taken = Box::pin(self.may_mistake(other, columns)).await?;
+        if let Some(old) = &replaced_key {
+            let lacks_old_key = Node::Not(Box::new(Rows::by(shape, columns, old.clone()).node));
+            let node = by_new_key.node.clone().combine(BinOper::And, lacks_old_key);
+            is_taken = Box::pin(self.may_mistake(Rows { node, ..by_new_key }, columns)).await?;
         }
+
         let layout = self.builder.layout(shape);
         let may_need_undo = may_repeat
-            || old_values.is_some()
+            || replaced_key.is_some()
             || (0..layout.columns.len()).any(|at| layout.admits_unreadable(at))
+            // Another session could change a computed value before it is read back.
             || !returning && changes.0.iter().any(|(_, change)| change.reads_row());
         self.begin_write(shape, source, may_need_undo).await?;
+
         let result = match (self.update(&rows, changes, returning).await, source) {
             (Err(error), _) => Err(error),
             (Ok(done), RowSource::Returning) if done.rows.is_empty() => {
@@ -416,13 +454,13 @@ impl Session<'_> {
             (Ok(done), RowSource::Returning) => only_one(done.rows),
             (Ok(done), _) if done.affected == 0 => Err(Error::NotFound { table: shape.name() }),
             _ if is_taken => Err(self.lost_row(shape)),
-            _ if old_values.is_some() && self.operation == Operation::Patch => {
-                let found = self.read_written(stored).await;
+            // On `NotFound`, an upsert goes on to search for the row.
+            _ if self.operation != Operation::Patch => self.read_back(by_new_key).await,
+            _ if replaced_key.is_some() => {
+                let found = self.read_written(by_new_key).await;
                 self.note_loss(found, shape, Event::Update)
             }
-            _ if self.operation == Operation::Patch => self.read_written(stored).await,
-            // An upsert goes on to search for the row.
-            _ => self.read_back(stored).await,
+            _ => self.read_written(by_new_key).await,
         };
         self.undo_failed(result).await
     }

@@ -19,6 +19,8 @@ use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
 const RETRIES: u32 = 10;
+/// Maximum number of times that [`Session::upsert_separately`] tries an insert and then an update.
+const MAX_ATTEMPTS: u32 = 4;
 
 /// The values that an upsert gives an existing row.
 #[derive(Clone)]
@@ -41,6 +43,7 @@ pub(super) enum Write<'a> {
     Insert(&'static Shape, &'a Changes),
 }
 
+/// The upsert of one row, made by [`Session::plan`].
 pub(super) struct Upsert {
     pub(super) shape: &'static Shape,
     pub(super) index: Index,
@@ -225,6 +228,8 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Works out how an upsert finds the existing row, and what it changes there. Fails unless
+    /// `index` is a unique index of the table, and the row has values for it.
     pub(super) fn plan(
         &self,
         row_type: RowType,
@@ -237,45 +242,48 @@ impl Session<'_> {
         omit_computed(&mut row, &layout.columns);
         self.builder.give_tenant(shape, &mut row)?;
         let tenant = self.builder.tenant(shape)?.map(|(column, _)| column);
+
         let declared =
-            shape.indexes().find(|own| own.name == index.name && shape.name() == index.table);
-        let found = declared
-            .and_then(|index| Some((index, unique_values(&self.builder, shape, &row, index)?)));
-        let (declared, (mut pairs, computed)) = found.ok_or_else(|| {
-            Error::Unsupported(format!(
-                "`upsert` needs a unique index of `{}` and a value for each of its columns, but got `{}` of `{}`",
-                shape.name(), index.name, index.table
-            ))
-        })?;
+            shape.indexes().find(|other| other.name == index.name && shape.name() == index.table);
+        let declared = declared.ok_or_else(|| unusable_index(shape, index))?;
+        let UniqueValues { mut plain, computed } =
+            unique_values(&self.builder, shape, &row, declared)
+                .ok_or_else(|| unusable_index(shape, index))?;
+        let is_computed = !matches!(computed, Node::Absent);
+
         let is_whole_row = matches!(update, Update::WholeRow);
-        let is_updated = |(at, _): &&(usize, Change)| {
-            let is_stale = is_whole_row && layout.columns[*at].is_maintained();
-            !(is_stale
-                || tenant == Some(*at)
-                || pairs.iter().any(|(own, _)| own == at)
-                || shape.key().contains(at))
+        let is_updated = |at: usize| {
+            let identifies_row = tenant == Some(at)
+                || plain.iter().any(|(column, _)| *column == at)
+                || shape.key().contains(&at);
+            let is_left_to_database = is_whole_row && layout.columns[at].is_maintained();
+            !identifies_row && !is_left_to_database
         };
         let mut changes = match update {
             Update::With(changes) => changes,
-            _ => Changes(row.0.iter().filter(is_updated).cloned().collect()),
+            _ => Changes(row.0.iter().filter(|(at, _)| is_updated(*at)).cloned().collect()),
         };
-        let nulls =
-            pairs.extract_if(.., |pair| declared.nulls_not_distinct && pair.1 == Bound::Null);
-        let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
+
+        let mut node = computed;
+        if declared.nulls_not_distinct {
+            // Such an index takes two `NULL` for equal, but a comparison doesn't.
+            for (at, _) in plain.extract_if(.., |(_, value)| *value == Bound::Null) {
+                node = node.combine(BinOper::And, Node::IsNull(Term::column(at), true));
+            }
+        }
         // A new row that is not deleted meets the condition of an index that ignores deleted rows.
-        let is_live = shape.live().is_some_and(|(at, live)| {
-            let is_unmarked = |own: &Change| matches!(own, Change::To(own) if shape.is_live(own));
-            ignores_deleted(declared, &shape.columns()[at], live)
-                && row.get(at).is_none_or(is_unmarked)
-        });
-        let condition = declared.condition.as_deref().filter(|_| !is_live);
-        let tests = tests.chain(condition.map(Node::Declared));
-        let is_computed = !matches!(computed, Node::Absent);
-        let node = tests.fold(computed, |all, test| all.combine(BinOper::And, test));
-        let among = Rows { with_deleted: !is_live, ..Rows::new(shape, node) };
+        // The usual filter for soft deletes then takes the place of that condition.
+        let is_among_live_rows = is_in_index_of_live_rows(shape, declared, &row);
+        let condition = if is_among_live_rows { None } else { declared.condition.as_deref() };
+        if let Some(sql) = condition {
+            node = node.combine(BinOper::And, Node::Declared(sql));
+        }
         let is_partial = condition.is_some();
+        let among = Rows { with_deleted: !is_among_live_rows, ..Rows::new(shape, node) };
+
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
-        let (columns, values) = pairs.into_iter().map(stored).unzip();
+        let (columns, values) = plain.into_iter().map(stored).unzip();
+
         let restores_unasked =
             shape.deleted.is_some_and(|at| changes.get(at).is_none() && row.get(at).is_none());
         if among.with_deleted {
@@ -302,8 +310,11 @@ impl Session<'_> {
             self.checkout.connection()?.write_latest(true).await?;
             let result = self.attempt(write).await;
             let restored = async { self.checkout.connection()?.write_latest(false).await }.await;
-            return result.and_then(|row| restored.map(|()| row));
+            let row = result?;
+            restored?;
+            return Ok(row);
         }
+
         let mut retries = 0;
         loop {
             match self.attempt(write).await {
@@ -324,22 +335,25 @@ impl Session<'_> {
         }
     }
 
-    /// Inserts a row. If the account may update rows, a conflict locks the existing one for that.
+    /// Inserts a row. If the account may update rows, a conflict locks the existing row for an
+    /// update.
     async fn insert_locking_conflict(
         &mut self,
         shape: &'static Shape,
         row: &Changes,
     ) -> Result<Fetched> {
         if !self.shared.append_only.contains(shape) {
-            let any = Index { table: shape.name(), name: PRIMARY };
-            match self.insert(shape, row.clone(), Some(any)).await {
+            let any_index = Index { table: shape.name(), name: PRIMARY };
+            match self.insert(shape, row.clone(), Some(any_index)).await {
                 Err(error) if self.builder.is_denial(&error) => {
                     self.checkout.connection()?.recover(self.depth).await?;
                 }
                 result => return result,
             }
         }
+
         let result = Box::pin(self.insert(shape, row.clone(), None)).await;
+        // Only the lock was denied, so later inserts into this table skip the attempt with it.
         if matches!(result, Ok(_) | Err(Error::Duplicate(_))) {
             self.shared.append_only.insert(shape);
         }
@@ -354,6 +368,9 @@ impl Session<'_> {
         if self.builder.can.locks_rows || upsert.is_partial {
             return Box::pin(self.upsert_with_row_locks(upsert)).await;
         }
+
+        // The transaction locks the whole database, so no writer comes between the query and the
+        // write.
         self.begin().await?;
         let Upsert { shape, among, columns, values, changes, .. } = upsert;
         let rows = among.having(columns, values.clone());
@@ -365,6 +382,7 @@ impl Session<'_> {
         self.patch(among, columns, values.clone(), changes).await
     }
 
+    /// Updates and returns the row that has the upsert's values in its index.
     async fn patch_existing(&mut self, upsert: &Upsert) -> Result<Fetched> {
         let Upsert { shape, among, columns, values, changes, row_type, .. } = upsert;
         let (columns, values) = if upsert.is_computed && !self.builder.can.update_returns {
@@ -377,8 +395,11 @@ impl Session<'_> {
         self.patch(among, &columns, values, changes).await
     }
 
-    /// The upserts of SQL would use up an id each time. Some also react to every unique index, and
-    /// could change a wrong row.
+    /// Upserts a row with a separate insert and update. `is_missing` says that the caller has just
+    /// found the row to be missing.
+    ///
+    /// The upsert statements of SQL would use up an id each time. Some also react to every unique
+    /// index, and could change a wrong row.
     pub(super) async fn upsert_separately(
         &mut self,
         upsert: &Upsert,
@@ -406,21 +427,25 @@ impl Session<'_> {
                 }
             }
         }
-        for attempt in 0..4 {
-            let lock = (self.depth > 0 && attempt == 0).then_some(*index);
-            let hit = match self.insert(shape, row.clone(), lock).await {
-                Err(Error::Duplicate(hit)) if hit == *index || !is_partial => hit,
+
+        for attempt in 0..MAX_ATTEMPTS {
+            let lock = if self.depth > 0 && attempt == 0 { Some(*index) } else { None };
+            let violated = match self.insert(shape, row.clone(), lock).await {
+                Err(Error::Duplicate(violated)) if violated == *index || !is_partial => violated,
                 other => return other,
             };
             match self.patch_existing(upsert).await {
-                Err(Error::NotFound { .. }) if hit == *index && lock.is_none() => {
+                Err(Error::NotFound { .. }) if violated != *index => {
+                    return Err(Error::Duplicate(violated));
+                }
+                // A trigger may have changed the values of the new row.
+                Err(Error::NotFound { .. }) if lock.is_none() => {
                     if let Some(stored) = Box::pin(self.patch_conflict(upsert)).await? {
                         return Ok(stored);
                     }
                 }
                 // The row was deleted meanwhile, or the locked row conflicts in another index.
-                Err(Error::NotFound { .. }) if hit == *index => {}
-                Err(Error::NotFound { .. }) => return Err(Error::Duplicate(hit)),
+                Err(Error::NotFound { .. }) => {}
                 other => return other,
             }
         }
@@ -428,63 +453,103 @@ impl Session<'_> {
     }
 }
 
+/// Returns the error for an index by which an upsert can't find a row.
+fn unusable_index(shape: &Shape, index: Index) -> Error {
+    Error::Unsupported(format!(
+        "`upsert` needs a unique index of `{}` and a value for each of its columns, but got `{}` of `{}`",
+        shape.name(),
+        index.name,
+        index.table
+    ))
+}
+
 /// Adds the changes that give an existing row the `#[dd(deleted)]` columns of a new `row`.
 fn restore(shape: &Shape, row: &Changes, changes: &mut Changes) {
     let Some(flag) = shape.deleted else { return };
-    let given = changes.get(flag).or(row.get(flag));
-    // A row that stays deleted keeps the time of its deletion.
-    let is_live =
-        given.is_none_or(|change| matches!(change, Change::To(value) if shape.is_live(value)));
+    let is_live = leaves_row_live(shape, changes.get(flag).or(row.get(flag)));
     for (column, live) in shape.live_values() {
+        // A row that stays deleted keeps the time of its deletion.
         if changes.get(column).is_none() && (is_live || column == flag) {
             changes.set(column, row.get(column).cloned().unwrap_or(Change::To(live)));
         }
     }
 }
 
+/// Whether an upserted row is live, given its change of the `#[dd(deleted)]` column, if it has one.
+fn leaves_row_live(shape: &Shape, change: Option<&Change>) -> bool {
+    match change {
+        None => true,
+        Some(Change::To(value)) => shape.is_live(value),
+        Some(_) => false,
+    }
+}
+
+/// Whether an index has exactly the rows that aren't soft-deleted, and a new row is one of those.
+fn is_in_index_of_live_rows(shape: &Shape, index: &declared::Index, row: &Changes) -> bool {
+    let Some((at, live)) = shape.live() else { return false };
+    ignores_deleted(index, &shape.columns()[at], live) && leaves_row_live(shape, row.get(at))
+}
+
 /// Returns whether the condition of an index is just that `marker` does not mark a row as deleted.
 fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: Live) -> bool {
-    let plain = |sql: &str| {
-        sql.to_lowercase()
-            .replace(|character: char| character.is_whitespace() || "`\"()".contains(character), "")
-    };
+    // These are normalized, and `?` stands for the name of the column.
     let spellings: &[&str] = match live {
         Live::Null => &["?isnull"],
         Live::NullOrZero => &["?isnull", "?isnottrue"],
         Live::Number(0) => &["not?", "!?", "?=false", "?=0", "?='0'", "?isfalse"],
         Live::Number(_) => &["?", "?=true", "?=1", "?='1'", "?istrue"],
     };
-    let condition = index.condition.as_deref().map(plain);
-    let name = plain(&marker.name);
+    let condition = index.condition.as_deref().map(normalize);
+    let name = normalize(&marker.name);
     spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))
 }
 
-/// Returns the plain columns of a unique index, each with a row's value, and the test for its
-/// computed parts.
+/// Returns SQL in lower case, without whitespace, quotes around names, and parentheses.
+fn normalize(sql: &str) -> String {
+    sql.to_lowercase()
+        .replace(|character: char| character.is_whitespace() || "`\"()".contains(character), "")
+}
+
+/// The values of a new row in a unique index.
+struct UniqueValues {
+    /// The plain columns of the index, each with its value.
+    plain: Vec<(usize, Bound)>,
+    /// The condition that a row equals the new one in the expressions and generated columns.
+    computed: Node,
+}
+
+/// Returns a row's values in an index, or `None` if an upsert can't find a row by them.
 fn unique_values(
     builder: &Builder,
     shape: &'static Shape,
     row: &Changes,
     index: &'static declared::Index,
-) -> Option<(Vec<(usize, Bound)>, Node)> {
+) -> Option<UniqueValues> {
+    if !matches!(index.kind, IndexKind::Primary | IndexKind::Unique) {
+        return None;
+    }
+
     let layout = builder.layout(shape);
-    let mut pairs = Vec::new();
+    let mut plain = Vec::new();
     let mut computed = Node::Absent;
     for part in &index.parts {
         if let IndexKey::Column(name) = &part.key
             && let Some(at) = shape.position(name)
             && !layout.columns[at].is_generated
         {
-            pairs.push((
-                at,
-                row.value(at).cloned().or(layout.columns[at].is_auto.then_some(Bound::Null))?,
-            ));
+            let value = match row.value(at) {
+                Some(value) => value.clone(),
+                None if layout.columns[at].is_auto => Bound::Null,
+                None => return None,
+            };
+            plain.push((at, value));
         } else if shape.key().is_empty() && !builder.can.update_returns {
+            // Without `RETURNING`, `patch_existing` needs the primary key to find the row again.
             return None;
         } else {
-            computed =
-                computed.combine(BinOper::And, builder.same_part(shape, (index, &part.key), row)?);
+            let is_equal = builder.same_part(shape, (index, &part.key), row)?;
+            computed = computed.combine(BinOper::And, is_equal);
         }
     }
-    (index.kind <= IndexKind::Unique).then_some((pairs, computed))
+    Some(UniqueValues { plain, computed })
 }

@@ -93,12 +93,15 @@ impl Db {
         let layout = session.builder.layout(row_type.shape);
         let can = session.builder.can;
         rows.iter_mut().for_each(|row| omit_computed(row, &layout.columns));
+
         let mut stored = Vec::with_capacity(rows.len());
-        for alike in batches(&mut rows, &can) {
-            let plan = |row: &mut Changes| {
-                session.plan(row_type, std::mem::take(row), index, update.clone())
-            };
-            let upserts = alike.iter_mut().map(plan).collect::<Result<Vec<_>>>()?;
+        // The rows of one group set the same columns. The limits of an upsert split it further.
+        for group in batches(&mut rows, &can) {
+            let mut upserts = Vec::with_capacity(group.len());
+            for row in group {
+                upserts.push(session.plan(row_type, std::mem::take(row), index, update.clone())?);
+            }
+
             let mut rest = &upserts[..];
             while !rest.is_empty() {
                 let batch;
@@ -114,24 +117,33 @@ impl Db {
 fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
     let Upsert { columns, changes, .. } = &upserts[0];
     // A key can have up to five spellings.
-    let arguments = (changes.0.len() + 2) * (5 * columns.len() + 1);
+    let arguments_per_row = (changes.0.len() + 2) * (5 * columns.len() + 1);
+    let max_rows = MAX_ROWS.min(max_arguments / arguments_per_row);
+
     let mut keys = HashSet::new();
-    let can_share = |upsert: &&Upsert| {
-        !upsert.is_partial
-            && !upsert.changes.0.iter().any(|(_, change)| change.reads_row())
-            && matches!(upsert.among.node, Node::Absent)
-            && !upsert.values.contains(&Bound::Null)
-            && keys.insert(upsert.values.iter().map(Bound::to_tagged).collect::<Vec<_>>())
-    };
-    upserts
-        .iter()
-        .take(MAX_ROWS.min(max_arguments / arguments))
-        .take_while(can_share)
-        .count()
-        .max(1)
+    for upsert in upserts.iter().take(max_rows) {
+        if !upsert.can_share_statements() {
+            break;
+        }
+        let key: Vec<_> = upsert.values.iter().map(Bound::to_tagged).collect();
+        let is_new_key = keys.insert(key);
+        if !is_new_key {
+            break;
+        }
+    }
+    keys.len().max(1)
 }
 
 impl Upsert {
+    /// Whether plain values alone identify the row, and no change is computed from it.
+    fn can_share_statements(&self) -> bool {
+        !self.is_partial
+            && !self.changes.0.iter().any(|(_, change)| change.reads_row())
+            && matches!(self.among.node, Node::Absent)
+            && !self.values.contains(&Bound::Null)
+    }
+
+    /// Returns the condition that a row has the upsert's values in its index.
     fn key(&self) -> Node {
         Rows::by(self.shape, &self.columns, self.values.clone()).node
     }
@@ -146,36 +158,50 @@ fn rows_of(upserts: &[&Upsert]) -> Rows {
 
 /// Returns the changes that give each row the values of its upsert.
 fn changes_of(upserts: &[&Upsert]) -> Changes {
-    let merge = |(column, change): &(usize, Change)| {
-        let case = |upsert: &&Upsert| Some((upsert.key(), upsert.changes.value(*column)?.clone()));
-        let cases: Vec<_> = upserts.iter().filter_map(case).collect();
-        if cases.iter().all(|case| case.1 == cases[0].1) {
-            (*column, change.clone())
-        } else {
-            (*column, Change::Cases(Cases(cases)))
+    let first = &upserts[0].changes;
+    let mut merged = Vec::with_capacity(first.0.len());
+    for (column, first_change) in &first.0 {
+        let mut cases = Vec::new();
+        for upsert in upserts {
+            if let Some(value) = upsert.changes.value(*column) {
+                cases.push((upsert.key(), value.clone()));
+            }
         }
-    };
-    Changes(upserts[0].changes.0.iter().map(merge).collect())
+        let is_uniform = cases.iter().all(|(_, value)| *value == cases[0].1);
+        let change = if is_uniform { first_change.clone() } else { Change::Cases(Cases(cases)) };
+        merged.push((*column, change));
+    }
+    Changes(merged)
+}
+
+/// Reads the result of [`Session::upsert_batch`] in the order of the upserts.
+fn read_in_order(row_type: RowType, stored: &Fetched) -> Result<Vec<AnyRow>> {
+    let width = row_type.shape.columns().len();
+    let mut rows = Vec::with_capacity(stored.len());
+    for row in 0..stored.len() {
+        rows.push((row_type.read(stored, row)?, stored.read::<u32>(row, width)?));
+    }
+    rows.sort_by_key(|(_, position)| *position);
+    Ok(rows.into_iter().map(|(row, _)| row).collect())
+}
+
+/// Fails with [`Error::Duplicate`] unless a statement has met one row for each of its upserts.
+fn require_row_for_each(upserts: &[&Upsert], rows: u64, index: Index) -> Result<()> {
+    if rows == upserts.len() as u64 { Ok(()) } else { Err(Error::Duplicate(index)) }
 }
 
 impl Session<'_> {
+    /// Runs a batch with shared statements, or row by row if those meet a duplicate.
     async fn upsert_all(&mut self, row_type: RowType, batch: &[Upsert]) -> Result<Vec<AnyRow>> {
         if batch.len() > 1 {
-            let found = self.contend(Write::Batch(batch)).await.and_then(|found| {
-                let width = row_type.shape.columns().len();
-                let numbered =
-                    |row| Ok((row_type.read(&found, row)?, found.read::<u32>(row, width)?));
-                (0..found.len()).map(numbered).collect::<Result<Vec<_>>>()
-            });
-            match self.end(found).await {
+            let stored = self.contend(Write::Batch(batch)).await;
+            let rows = stored.and_then(|stored| read_in_order(row_type, &stored));
+            match self.end(rows).await {
                 Err(Error::Duplicate(_)) => {}
-                Err(error) => return Err(error),
-                Ok(mut rows) => {
-                    rows.sort_by_key(|(_, number)| *number);
-                    return Ok(rows.into_iter().map(|(row, _)| row).collect());
-                }
+                result => return result,
             }
         }
+
         let mut rows = Vec::with_capacity(batch.len());
         for upsert in batch {
             let stored = self.contend(Write::Upsert(upsert)).await;
@@ -189,37 +215,52 @@ impl Session<'_> {
     pub(super) async fn upsert_batch(&mut self, batch: &[Upsert]) -> Result<Fetched> {
         let Upsert { shape, index, .. } = &batch[0];
         let all: Vec<_> = batch.iter().collect();
-        let expect = |count: u64, upserts: &[&Upsert]| {
-            if count == upserts.len() as u64 { Ok(()) } else { Err(Error::Duplicate(*index)) }
-        };
         let projection = Projection::Numbered(batch.iter().map(Upsert::key).collect());
         let select = Select { projection, ..Select::new(rows_of(&all)) };
+
         self.begin().await?;
         let found = self.select(&select).await?;
-        let mut numbers = HashSet::new();
-        for row in 0..found.len() {
-            let number: u32 = found.read(row, shape.columns().len())?;
-            if let Some(upsert) = batch.get(number as usize) {
-                self.warn_of_match(upsert, &found, row);
+        let matched = self.matched_positions(batch, &found)?;
+        let mut to_update = Vec::new();
+        let mut to_insert = Vec::new();
+        for (position, upsert) in batch.iter().enumerate() {
+            if matched.contains(&position) {
+                to_update.push(upsert);
+            } else {
+                to_insert.push(upsert);
             }
-            numbers.insert(number);
         }
-        let part = |exists: bool| {
-            let numbered = (0..).zip(batch).filter(|(at, _)| numbers.contains(at) == exists);
-            numbered.map(|(_, upsert)| upsert).collect::<Vec<_>>()
-        };
-        let old = part(true);
-        let new = part(false);
-        if !old.is_empty() && !old[0].changes.0.is_empty() {
-            expect(self.update(&rows_of(&old), &changes_of(&old), false).await?.affected, &old)?;
+
+        if !to_update.is_empty() && !to_update[0].changes.0.is_empty() {
+            let updated =
+                self.update(&rows_of(&to_update), &changes_of(&to_update), false).await?.affected;
+            require_row_for_each(&to_update, updated, *index)?;
         }
-        if !new.is_empty() {
+        if !to_insert.is_empty() {
             let layout = self.builder.layout(shape);
-            let mut rows: Vec<_> = new.iter().map(|upsert| upsert.row.clone()).collect();
+            let mut rows: Vec<_> = to_insert.iter().map(|upsert| upsert.row.clone()).collect();
             rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
-            expect(self.insert_batches(shape, vec![&mut rows], Some(*index)).await?, &new)?;
+            let inserted = self.insert_batches(shape, vec![&mut rows], Some(*index)).await?;
+            require_row_for_each(&to_insert, inserted, *index)?;
         }
+
         let stored = self.select(&self.latest(select)).await?;
-        expect(stored.len() as u64, &all).map(|()| stored)
+        require_row_for_each(&all, stored.len() as u64, *index)?;
+        Ok(stored)
+    }
+
+    /// Returns the positions of the upserts whose rows exist, and logs the warnings about those
+    /// rows. Each row of `existing` is followed by the position of its upsert.
+    fn matched_positions(&self, batch: &[Upsert], existing: &Fetched) -> Result<HashSet<usize>> {
+        let width = batch[0].shape.columns().len();
+        let mut positions = HashSet::new();
+        for row in 0..existing.len() {
+            let position = existing.read::<u32>(row, width)? as usize;
+            if let Some(upsert) = batch.get(position) {
+                self.warn_of_match(upsert, existing, row);
+            }
+            positions.insert(position);
+        }
+        Ok(positions)
     }
 }

@@ -55,9 +55,10 @@ impl Db {
         Box::pin(self.tenant(id.clone()).erase(tables, id)).await
     }
 
+    /// Runs [`Self::delete_tenant`] on the handle of the tenant `id`.
     async fn erase(&self, tables: Tables, id: Bound) -> Result<()> {
         let shapes = children_first(self.tables_of_tenant(OPERATION, tables).await?);
-        for (rows, parent) in outside_references(tables, &shapes, &id) {
+        for OutsideReference { rows, parent } in outside_references(tables, &shapes, &id) {
             let child = rows.shape.name();
             if self.all_tenants().count_rows(OPERATION, &Select::new(rows)).await? > 0 {
                 return Err(Error::Unsupported(format!(
@@ -65,19 +66,22 @@ impl Db {
                 )));
             }
         }
-        let own = self.own_tables(tables).await?;
+
+        let own_tables = self.own_tables(tables).await?;
         // One of the running jobs may be this deletion, which must survive a crash.
-        self.delete_waiting_jobs(&own).await?;
-        let bulk =
+        self.delete_waiting_jobs(&own_tables).await?;
+        // The first pass spares the tables at the end that have one row per tenant, so that the
+        // row in the table of tenants is deleted last.
+        let first_pass_count =
             shapes.iter().rposition(|shape| !has_row_per_tenant(shape)).map_or(0, |at| at + 1);
-        self.delete_tables(&shapes, bulk).await?;
-        self.delete_own_rows(&own).await?;
+        self.delete_tables(&shapes, first_pass_count).await?;
+        self.delete_own_rows(&own_tables).await?;
         // Running jobs may have added rows until now.
         self.delete_tables(&shapes, shapes.len()).await?;
-        if shapes.iter().any(|shape| shape.indexes().any(|index| index.kind == IndexKind::Fulltext))
-        {
+        if shapes.iter().any(|shape| has_fulltext_index(shape)) {
             self.purge_words().await?;
         }
+
         for shape in shapes {
             if self.count_rows(OPERATION, &Select::new(all_rows(shape))).await? > 0 {
                 let problem = format!(
@@ -90,7 +94,8 @@ impl Db {
         Ok(())
     }
 
-    /// Deletes the tenant's rows in the first `count` tables.
+    /// Deletes the tenant's rows in the first `count` tables. Before that, it breaks the cycles of
+    /// references in all tables, by setting optional columns to `NULL`.
     async fn delete_tables(&self, shapes: &[&'static Shape], count: usize) -> Result<()> {
         for (shape, columns) in backward_references(shapes) {
             let rows = Rows::new(shape, Node::IsNull(Term::column(columns[0]), false));
@@ -104,6 +109,7 @@ impl Db {
                 other => other?,
             }
         }
+
         for shape in &shapes[..count] {
             self.change_in_batches(all_rows(shape), None).await?;
         }
@@ -113,34 +119,36 @@ impl Db {
     /// Updates rows, or deletes them if `changes` is `None`, from the highest key down.
     async fn change_in_batches(&self, rows: Rows, changes: Option<Changes>) -> Result<()> {
         let shape = rows.shape;
-        let key = batch_key(shape);
+        let key_columns = batch_key(shape);
         let change = |keys: &[Bound]| {
-            self.change_rows(
-                OPERATION,
-                Rows::among(shape, &key, keys).with_deleted(),
-                changes.clone(),
-            )
+            let batch = Rows::among(shape, &key_columns, keys).with_deleted();
+            self.change_rows(OPERATION, batch, changes.clone())
         };
-        let mut batches = Batches::new(rows, &key, &key, true);
+
+        let descending = true;
+        let mut batches = Batches::new(rows, &key_columns, &key_columns, descending);
         while batches.has_more() {
             let keys = batches.next(&mut self.session(OPERATION).await?).await?;
             if keys.is_empty() {
                 break;
             }
             match change(&keys.concat()).await {
-                // Some databases check a reference within the table after each row.
+                Ok(_) => {}
+                // Some databases check a reference within the table after each row, so the rows
+                // are changed one by one, in the order of the batch.
                 Err(Error::ForeignKey { .. } | Error::Deadlock) => {
                     for key in &keys {
                         change(key).await.map_err(|error| explained(shape, error))?;
                     }
                 }
-                other => _ = other?,
+                Err(error) => return Err(error),
             }
         }
         Ok(())
     }
 }
 
+/// Adds advice to the error for a violated foreign key. Returns any other error unchanged.
 fn explained(shape: &Shape, error: Error) -> Error {
     let Error::ForeignKey { .. } = error else { return error };
     let table = shape.name();
@@ -151,12 +159,11 @@ fn explained(shape: &Shape, error: Error) -> Error {
 fn batch_key(shape: &Shape) -> Vec<usize> {
     let is_exact = |at: &usize| {
         let column = &shape.columns()[*at];
-        column.is_tenant
-            || !column.nullable
-                && matches!(
-                    column.ty,
-                    Type::Int { .. } | Type::Uuid | Type::Date | Type::DateTime | Type::Instant
-                )
+        let has_exact_type = matches!(
+            column.ty,
+            Type::Int { .. } | Type::Uuid | Type::Date | Type::DateTime | Type::Instant
+        );
+        column.is_tenant || has_exact_type && !column.nullable
     };
     match shape.key() {
         [] => (0..shape.columns().len()).filter(is_exact).take(4).collect(),
@@ -164,10 +171,16 @@ fn batch_key(shape: &Shape) -> Vec<usize> {
     }
 }
 
+fn has_fulltext_index(shape: &Shape) -> bool {
+    shape.indexes().any(|index| index.kind == IndexKind::Fulltext)
+}
+
+/// Whether the primary key is the tenant column alone, as in the table of tenants.
 fn has_row_per_tenant(shape: &Shape) -> bool {
     shape.key() == shape.tenant().as_slice()
 }
 
+/// Returns the foreign keys of a table, except those that are only relations of the ORM.
 fn references(shape: &Shape) -> impl Iterator<Item = &ForeignKey> {
     shape.table().foreign_keys.iter().filter(|key| !key.is_virtual)
 }
@@ -177,21 +190,37 @@ fn optional_columns(shape: &Shape, key: &ForeignKey) -> Vec<usize> {
     columns.filter(|at| shape.columns()[*at].nullable).collect()
 }
 
+/// The reasons to delete from a table later than from others. The gravest comes first, because the
+/// fields are compared in their order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Whether another table refers to it through a key that can't be set to `NULL`.
+    has_required_reference: bool,
+    has_row_per_tenant: bool,
+    /// Whether another table refers to it at all.
+    has_reference: bool,
+}
+
+/// Ranks a table among those that aren't ordered yet.
+fn rank(parent: &Shape, rest: &[&'static Shape]) -> Rank {
+    let mut has_reference = false;
+    let mut has_required_reference = false;
+    for &child in rest {
+        if std::ptr::eq(child, parent) {
+            continue;
+        }
+        for key in references(child).filter(|key| parent.is_parent_of(key)) {
+            has_reference = true;
+            has_required_reference |= optional_columns(child, key).is_empty();
+        }
+    }
+    Rank { has_required_reference, has_row_per_tenant: has_row_per_tenant(parent), has_reference }
+}
+
 /// Orders tables before those that they refer to. A cycle is cut at an optional reference.
 fn children_first(mut rest: Vec<&'static Shape>) -> Vec<&'static Shape> {
     let mut ordered = Vec::new();
-    while let Some(next) = (0..rest.len()).min_by_key(|at| {
-        let parent = rest[*at];
-        let children = rest.iter().filter(|child| !std::ptr::eq(**child, parent));
-        let is_required = children
-            .flat_map(|child| {
-                references(child)
-                    .filter(|key| parent.is_parent_of(key))
-                    .map(|key| optional_columns(child, key).is_empty())
-            })
-            .max();
-        (is_required == Some(true), has_row_per_tenant(parent), is_required.is_some())
-    }) {
+    while let Some(next) = (0..rest.len()).min_by_key(|at| rank(rest[*at], &rest)) {
         ordered.push(rest.remove(next));
     }
     ordered
@@ -199,59 +228,83 @@ fn children_first(mut rest: Vec<&'static Shape>) -> Vec<&'static Shape> {
 
 /// Returns the optional columns that refer to their own table or to an earlier one.
 fn backward_references(shapes: &[&'static Shape]) -> Vec<(&'static Shape, Vec<usize>)> {
-    let mut found = Vec::new();
-    for (at, shape) in shapes.iter().enumerate() {
-        let keys = references(shape)
-            .filter(|key| shapes[..=at].iter().any(|parent| parent.is_parent_of(key)));
-        found.extend(
-            keys.map(|key| (*shape, optional_columns(shape, key)))
-                .filter(|(_, columns)| !columns.is_empty()),
-        );
+    let mut backward = Vec::new();
+    for (at, &shape) in shapes.iter().enumerate() {
+        for key in references(shape) {
+            let is_backward = shapes[..=at].iter().any(|parent| parent.is_parent_of(key));
+            if !is_backward {
+                continue;
+            }
+            let columns = optional_columns(shape, key);
+            if !columns.is_empty() {
+                backward.push((shape, columns));
+            }
+        }
     }
-    found
+    backward
 }
 
-/// Returns the rows of others that would stop the deletion halfway, or that it would take from
-/// another tenant, each with the name of the table that they refer to.
+/// Shared rows, or rows of other tenants, that refer to the tenant's rows through one foreign key.
+struct OutsideReference {
+    rows: Rows,
+    /// The name of the table that they refer to.
+    parent: &'static str,
+}
+
+/// Returns the outside rows that would stop the deletion of the tenant `id` halfway, or that it
+/// would take from another tenant. `parents` are the tables that it deletes from.
 fn outside_references(
     tables: Tables,
     parents: &[&'static Shape],
     id: &Bound,
-) -> Vec<(Rows, &'static str)> {
-    let mut found = Vec::new();
+) -> Vec<OutsideReference> {
+    let mut outside = Vec::new();
     for &child in tables.shapes {
         for key in references(child) {
             let Some(&parent) = parents.iter().find(|parent| parent.is_parent_of(key)) else {
                 continue;
             };
-            let is_harmless = match key.on_delete {
-                Some(Action::SetNull | Action::SetDefault) => true,
-                // The cascade must not continue from the shared table to other rows.
-                Some(Action::Cascade) if child.tenant().is_none() => {
-                    let mut keys = tables.shapes.iter().flat_map(|shape| references(shape));
-                    keys.all(|next| {
-                        !child.is_parent_of(next) || next.on_delete == Some(Action::SetNull)
-                    })
-                }
-                _ => child.stays_within_tenant(key, parent),
+            let Some(column) = key.columns.last().and_then(|name| child.position(name)) else {
+                continue;
             };
-            let reference =
-                key.columns.last().and_then(|name| child.reference(child.position(name)?, parent));
-            let Some(reference) = reference.filter(|_| !is_harmless) else { continue };
-            let own = Rows::by(parent, parent.tenant().as_slice(), vec![id.clone()]).with_deleted();
-            let refers = own.related_through(Relation {
+            let Some(reference) = child.reference(column, parent) else { continue };
+            if is_harmless(tables, child, key, parent) {
+                continue;
+            }
+
+            let deleted_rows =
+                Rows::by(parent, parent.tenant().as_slice(), vec![id.clone()]).with_deleted();
+            let mut node = deleted_rows.related_through(Relation {
                 columns: &reference.columns,
                 target: parent,
                 target_columns: &reference.target_columns,
             });
-            let is_foreign = child.tenant().map_or(Node::Absent, |column| {
-                Node::Compare(Term::column(column), BinOper::NotEqual, Right::Value(id.clone()))
-            });
-            found.push((
-                Rows::new(child, refers.combine(BinOper::And, is_foreign)).with_deleted(),
-                parent.name(),
-            ));
+            if let Some(tenant) = child.tenant() {
+                let has_other_tenant = Node::Compare(
+                    Term::column(tenant),
+                    BinOper::NotEqual,
+                    Right::Value(id.clone()),
+                );
+                node = node.combine(BinOper::And, has_other_tenant);
+            }
+            let rows = Rows::new(child, node).with_deleted();
+            outside.push(OutsideReference { rows, parent: parent.name() });
         }
     }
-    found
+    outside
+}
+
+/// Whether a foreign key of `child` can neither stop the deletion of a tenant's rows in `parent`,
+/// nor extend it to the rows of another tenant.
+fn is_harmless(tables: Tables, child: &Shape, key: &ForeignKey, parent: &Shape) -> bool {
+    match key.on_delete {
+        Some(Action::SetNull | Action::SetDefault) => true,
+        // The cascade must not continue from the shared table to other rows.
+        Some(Action::Cascade) if child.tenant().is_none() => {
+            let all_keys = tables.shapes.iter().flat_map(|shape| references(shape));
+            let mut keys_to_child = all_keys.filter(|next| child.is_parent_of(next));
+            keys_to_child.all(|next| next.on_delete == Some(Action::SetNull))
+        }
+        _ => child.stays_within_tenant(key, parent),
+    }
 }

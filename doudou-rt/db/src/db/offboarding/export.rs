@@ -23,7 +23,7 @@ use crate::value::{Bound, FieldKind, iso_text};
 const BATCH_BYTES: u64 = 4 << 20;
 
 /// The most rows of a tenant in a table without a primary key. Each batch sorts all of them.
-const MOST_WITHOUT_KEY: u64 = 100_000;
+const MAX_ROWS_WITHOUT_KEY: u64 = 100_000;
 
 type Output<'a> = &'a mut (dyn AsyncWrite + Send + Unpin);
 
@@ -64,17 +64,20 @@ impl Db {
     async fn export(&self, tables: Tables, output: Output<'_>) -> Result<u64> {
         let shapes = self.tables_of_tenant(Operation::ExportTenant, tables).await?;
         for shape in &shapes {
+            if !shape.key().is_empty() {
+                continue;
+            }
             let select =
-                Select { limit: Some(MOST_WITHOUT_KEY + 1), ..Select::new(all_rows(shape)) };
-            if shape.key().is_empty()
-                && self.count_rows(Operation::ExportTenant, &select).await? > MOST_WITHOUT_KEY
-            {
+                Select { limit: Some(MAX_ROWS_WITHOUT_KEY + 1), ..Select::new(all_rows(shape)) };
+            if self.count_rows(Operation::ExportTenant, &select).await? > MAX_ROWS_WITHOUT_KEY {
                 let table = shape.name();
                 return Err(Error::Unsupported(format!(
-                    "cannot export more than {MOST_WITHOUT_KEY} rows of `{table}`; give it a primary key"
+                    "cannot export more than {MAX_ROWS_WITHOUT_KEY} rows of `{table}`; give it a primary key"
                 )));
             }
         }
+
+        // One transaction gives all tables the same snapshot.
         let mut session = self.session(Operation::ExportTenant).await?;
         ONLY_READS
             .scope((), session.checkout.connection()?.begin(Some(Isolation::RepeatableRead)))
@@ -84,35 +87,35 @@ impl Db {
             let written = session.export(shape, output).await;
             count += session.undo_failed(written).await?;
         }
-        session
-            .end(output.flush().await.map(|()| count).map_err(|error| Error::Other(error.into())))
-            .await
+
+        let flushed = output.flush().await.map_err(|error| Error::Other(error.into()));
+        session.end(flushed).await?;
+        Ok(count)
     }
 }
 
 impl Session<'_> {
+    /// Writes the tenant's rows in one table, and returns their number.
     async fn export(&mut self, shape: &'static Shape, output: Output<'_>) -> Result<u64> {
         let count = self.builder.count(&Select::new(all_rows(shape)))?;
         let expected: u64 = self.run(count, true).await?.rows.first()?.unwrap_or(0);
+
         let columns: Vec<_> = (0..shape.columns().len()).collect();
-        let mut batches = Batches::new(all_rows(shape), &columns, shape.key(), false);
+        let descending = false;
+        let mut batches = Batches::new(all_rows(shape), &columns, shape.key(), descending);
         // Without a key, each batch sorts all rows.
-        let most = if shape.key().is_empty() { MOST_WITHOUT_KEY / 10 } else { BATCH };
+        let max_rows = if shape.key().is_empty() { MAX_ROWS_WITHOUT_KEY / 10 } else { BATCH };
+
         let mut sizes = VecDeque::new();
         let mut written = 0;
+        // With a key that is too long or inexact, the batches may skip or repeat rows.
         while batches.has_more() && written <= expected {
             if sizes.is_empty() {
-                sizes = self.next_sizes(&batches, most * 5).await?;
+                sizes = self.next_sizes(&batches, max_rows * 5).await?;
             }
-            let Some(mut bytes) = sizes.pop_front() else { break };
-            let mut rows = 1;
-            while let Some(size) =
-                sizes.pop_front_if(|size| rows < most && bytes + *size <= BATCH_BYTES)
-            {
-                bytes += size;
-                rows += 1;
-            }
+            let Some(rows) = take_batch(&mut sizes, max_rows) else { break };
             batches.select.limit = Some(rows);
+
             let mut text = String::new();
             for row in batches.next(self).await? {
                 text += &line(shape, row)?;
@@ -120,6 +123,7 @@ impl Session<'_> {
             }
             output.write_all(text.as_bytes()).await.map_err(|error| Error::Other(error.into()))?;
         }
+
         if written != expected {
             return Err(Error::Unsupported(format!(
                 "cannot export `{}`: its primary key is too long or inexact to sort by",
@@ -129,23 +133,17 @@ impl Session<'_> {
         Ok(written)
     }
 
-    /// Returns the sizes in bytes of the next `most` rows, as the database measures them.
-    async fn next_sizes(&mut self, batches: &Batches, most: u64) -> Result<VecDeque<u64>> {
+    /// Returns the sizes in bytes of the next `max_rows` rows, as the database measures them.
+    async fn next_sizes(&mut self, batches: &Batches, max_rows: u64) -> Result<VecDeque<u64>> {
         let mut select = batches.select.clone();
         let shape = select.rows.shape;
-        let width = shape.columns().len();
-        let lengths = (0..width).map(|at| match shape.field(at).kind {
-            FieldKind::Bytes => "coalesce(octet_length(?), 0)",
-            _ => "coalesce(octet_length(concat(?)), 0)",
-        });
-        let sum = lengths.collect::<Vec<_>>().join(" + ").into();
-        let size =
-            Formula::new::<i64>(Computation::Sql(sum, (0..width).map(Input::Column).collect()));
-        select.projection = Projection::Terms(vec![select.adopt(Term::column(width), size)]);
+        let formula_term = Term::column(shape.columns().len());
+        select.projection = Projection::Terms(vec![select.adopt(formula_term, row_size(shape))]);
+
         let mut sizes = VecDeque::new();
         // One query for all ranges couldn't use the index on every database.
         for range in &batches.ranges {
-            select.limit = Some(most - sizes.len() as u64);
+            select.limit = Some(max_rows - sizes.len() as u64);
             let query = if select.sorts.is_empty() {
                 self.builder.select_slice(&select)?
             } else {
@@ -157,33 +155,63 @@ impl Session<'_> {
     }
 }
 
+/// Returns the formula for the size of a row's values in bytes.
+fn row_size(shape: &Shape) -> Formula {
+    let width = shape.columns().len();
+    let lengths = (0..width).map(|at| match shape.field(at).kind {
+        FieldKind::Bytes => "coalesce(octet_length(?), 0)",
+        _ => "coalesce(octet_length(concat(?)), 0)",
+    });
+    let sum = lengths.collect::<Vec<_>>().join(" + ").into();
+    Formula::new::<i64>(Computation::Sql(sum, (0..width).map(Input::Column).collect()))
+}
+
+/// Removes the sizes of the rows that make up the next batch, and returns their number. A batch has
+/// at least one row, even if that exceeds [`BATCH_BYTES`]. Returns `None` if no row is left.
+fn take_batch(sizes: &mut VecDeque<u64>, max_rows: u64) -> Option<u64> {
+    let mut bytes = sizes.pop_front()?;
+    let mut rows = 1;
+    while rows < max_rows
+        && let Some(size) = sizes.pop_front_if(|size| bytes + *size <= BATCH_BYTES)
+    {
+        bytes += size;
+        rows += 1;
+    }
+    Some(rows)
+}
+
+/// Returns the line of JSON for a row, with its line break.
 fn line(shape: &Shape, row: Vec<Bound>) -> Result<String> {
     let mut members = Vec::new();
     for (at, value) in row.into_iter().enumerate() {
         let column = &*shape.columns()[at].name;
-        let json = match value {
-            Bound::Bytes(bytes) => format!("\"{}\"", BASE64_STANDARD.encode(bytes)),
-            Bound::Timestamp(time) => format!("\"{}Z\"", iso_text(time)),
-            Bound::Time(micros) => format!("\"{}\"", clock_text(micros)),
-            Bound::Float(number) if !number.is_finite() => format!("\"{number}\""),
-            Bound::Float(number) if shape.field(at).kind == FieldKind::Single => {
-                format!("{:?}", number as f32)
-            }
-            Bound::Text(json) if shape.field(at).kind == FieldKind::Json => {
-                json.replace(['\n', '\r'], " ")
-            }
-            other => match other.into_element(shape.field(at).kind) {
-                Bound::Text(json) => json,
-                invalid => {
-                    return Err(Error::Decode {
-                        column: column.to_owned(),
-                        reason: format!("{invalid:?}").into(),
-                    });
-                }
-            },
-        };
+        let json = to_json(value, shape.field(at).kind, column)?;
         members.push(format!("{}:{json}", Json::from(column)));
     }
     let table = Json::from(shape.table().full_name().to_string());
     Ok(format!("{{\"table\":{table},\"row\":{{{}}}}}\n", members.join(",")))
+}
+
+/// Returns the JSON text of a value in a field of this kind. `column` is for the error.
+fn to_json(value: Bound, kind: FieldKind, column: &str) -> Result<String> {
+    let json = match value {
+        Bound::Bytes(bytes) => format!("\"{}\"", BASE64_STANDARD.encode(bytes)),
+        Bound::Timestamp(time) => format!("\"{}Z\"", iso_text(time)),
+        Bound::Time(micros) => format!("\"{}\"", clock_text(micros)),
+        // JSON has no number for infinity or NaN.
+        Bound::Float(number) if !number.is_finite() => format!("\"{number}\""),
+        Bound::Float(number) if kind == FieldKind::Single => format!("{:?}", number as f32),
+        // A document is embedded as it is, but must stay on one line.
+        Bound::Text(json) if kind == FieldKind::Json => json.replace(['\n', '\r'], " "),
+        other => match other.into_element(kind) {
+            Bound::Text(json) => json,
+            invalid => {
+                return Err(Error::Decode {
+                    column: column.to_owned(),
+                    reason: format!("{invalid:?}").into(),
+                });
+            }
+        },
+    };
+    Ok(json)
 }

@@ -4,8 +4,6 @@ mod delete;
 mod export;
 mod own_rows;
 
-use doudou_model::declared::TableName;
-
 use super::cursor::ranges_after;
 use super::handle::Db;
 use super::session::Session;
@@ -13,7 +11,7 @@ use crate::db::operation::Operation;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Term};
 use crate::table::{Shape, Tables};
-use crate::value::Bound;
+use crate::value::{Bound, Fetched};
 
 /// The most rows in one statement.
 const BATCH: u64 = 200;
@@ -31,29 +29,36 @@ impl Db {
                 "`{operation}` has its own transactions; call it on the pool, in a method without `#[idempotency_key]` or a job without a `db` parameter"
             )));
         }
-        let mut found = Vec::new();
-        let is_listed = |name: &TableName| {
-            tables
-                .shapes
-                .iter()
-                .any(|shape| shape.tenant().is_some() && shape.table().full_name() == *name)
-        };
-        for shape in tables.shapes.iter().filter(|shape| !shape.table().is_view) {
+
+        let mut shapes = Vec::new();
+        for &shape in tables.shapes {
             // The rows of a partition are those of its parent.
-            if shape.table().partition_of.as_ref().is_some_and(|(parent, _)| is_listed(parent)) {
+            if shape.table().is_view || is_partition_of_tenant_table(shape, tables) {
                 continue;
             }
-            found.extend(session.builder.tenant(shape)?.map(|_| *shape));
+            if session.builder.tenant(shape)?.is_some() {
+                shapes.push(shape);
+            }
         }
-        if found.is_empty() {
+        if shapes.is_empty() {
             return Err(Error::Unsupported(format!(
                 "`{operation}` got no table with `#[dd(tenant)]`"
             )));
         }
-        Ok(found)
+        Ok(shapes)
     }
 }
 
+/// Whether a table is a partition of one of the `tables` that have tenants.
+fn is_partition_of_tenant_table(shape: &Shape, tables: Tables) -> bool {
+    let Some((parent, _)) = &shape.table().partition_of else { return false };
+    tables
+        .shapes
+        .iter()
+        .any(|other| other.tenant().is_some() && other.table().full_name() == *parent)
+}
+
+/// Returns all rows that a handle reaches in a table, also soft-deleted ones.
 fn all_rows(shape: &'static Shape) -> Rows {
     Rows::new(shape, Node::Constant(true)).with_deleted()
 }
@@ -85,36 +90,58 @@ impl Batches {
         !self.ranges.is_empty()
     }
 
+    /// Reads the next batch. Each row has a value for each of the columns.
     async fn next(&mut self, session: &mut Session<'_>) -> Result<Vec<Vec<Bound>>> {
-        let Self { select, columns, ranges } = self;
-        let statement = if select.sorts.is_empty() {
-            session.builder.select_slice(select)?
+        let statement = if self.select.sorts.is_empty() {
+            session.builder.select_slice(&self.select)?
         } else {
-            session.builder.select_ranges(select, ranges.clone())?
+            session.builder.select_ranges(&self.select, self.ranges.clone())?
         };
-        let found = session.run(statement, true).await?.rows;
+        let fetched = session.run(statement, true).await?.rows;
+
         let mut rows = Vec::new();
-        for row in 0..found.len() {
-            let values = columns.iter().enumerate().map(|(at, column)| {
-                if found.0.is_null(row, at) {
-                    Ok(Bound::Null)
-                } else {
-                    found.rebind(row, at, select.rows.shape.field(*column))
-                }
-            });
-            rows.push(values.collect::<Result<Vec<_>>>()?);
+        for row in 0..fetched.len() {
+            rows.push(self.read_row(&fetched, row)?);
         }
-        match rows.last().filter(|_| select.limit == Some(rows.len() as u64)) {
-            None => ranges.clear(),
-            Some(_) if select.sorts.is_empty() => select.offset += rows.len() as u64,
-            Some(last) => {
-                let positions = select.sorts.iter().filter_map(|sort| {
-                    columns.iter().position(|column| *column == sort.term.column)
-                });
-                let values: Vec<_> = positions.map(|at| last[at].clone()).collect();
-                *ranges = ranges_after(select, &values).unwrap_or_default();
+        self.move_past(&rows);
+        Ok(rows)
+    }
+
+    fn read_row(&self, fetched: &Fetched, row: usize) -> Result<Vec<Bound>> {
+        let shape = self.select.rows.shape;
+        let mut values = Vec::with_capacity(self.columns.len());
+        for (at, column) in self.columns.iter().enumerate() {
+            if fetched.0.is_null(row, at) {
+                values.push(Bound::Null);
+            } else {
+                values.push(fetched.rebind(row, at, shape.field(*column))?);
             }
         }
-        Ok(rows)
+        Ok(values)
+    }
+
+    /// Makes the next batch start after these rows. A batch that isn't full is the last one.
+    fn move_past(&mut self, rows: &[Vec<Bound>]) {
+        let Self { select, columns, ranges } = self;
+        let is_full = select.limit == Some(rows.len() as u64);
+        let last = match rows.last() {
+            Some(last) if is_full => last,
+            _ => {
+                ranges.clear();
+                return;
+            }
+        };
+        if select.sorts.is_empty() {
+            select.offset += rows.len() as u64;
+            return;
+        }
+
+        let mut sort_values = Vec::new();
+        for sort in &select.sorts {
+            if let Some(at) = columns.iter().position(|column| *column == sort.term.column) {
+                sort_values.push(last[at].clone());
+            }
+        }
+        *ranges = ranges_after(select, &sort_values).unwrap_or_default();
     }
 }

@@ -24,7 +24,7 @@ use doudou_context::overload::{Flow, Parcel, Permit};
 use futures_util::future::{BoxFuture, join_all};
 use tokio::runtime::Handle;
 
-use self::write::{Answer, Work, Write};
+use self::write::{Answer, Outcome, Work, Write};
 use super::checkout::Checkout;
 use super::handle::{Db, Shared, record_wait};
 use super::session::Session;
@@ -34,7 +34,7 @@ use crate::driver::{Access, Connection};
 use crate::error::{Error, Result};
 
 /// The most writes of a group.
-const GROUP: usize = 128;
+const MAX_GROUP_SIZE: usize = 128;
 /// The time after which a group with a request takes no more writes, since all wait for its commit.
 const MAX_GROUP_TIME: Duration = Duration::from_millis(100);
 
@@ -67,9 +67,12 @@ struct Group {
 }
 
 impl Group {
+    /// Takes the next waiting write along, unless the group is full or has run for too long.
     fn next(&mut self) -> Option<Write> {
         let is_late = self.has_request && self.start.elapsed() >= MAX_GROUP_TIME;
-        if is_late || self.receipts.len() + 1 >= GROUP {
+        // The first write has no receipt.
+        let size = self.receipts.len() + 1;
+        if is_late || size >= MAX_GROUP_SIZE {
             return None;
         }
         let (parcel, receipt) = self.turn.pass_on()?;
@@ -120,10 +123,12 @@ impl Db {
             }
             return work(&mut self.session(operation).await?).await;
         }
+
         let value = Box::pin(self.enqueue(operation, access, Box::new(work))).await?;
         Ok(*value.downcast().expect("the value is that of `work`"))
     }
 
+    /// Adds a write to the queue, and waits for its answer.
     async fn enqueue(&self, operation: Operation, access: Access, work: Box<dyn Work>) -> Answer {
         let Shared { pool, options, .. } = &*self.0.shared;
         let background = pool.admit().await?;
@@ -136,6 +141,7 @@ impl Db {
             shared: Arc::clone(&self.0.shared),
             runtime: Handle::current(),
         });
+
         let since = queued.write.since;
         doudou_context::recording::begin_wait(since);
         let turn = pool.turn.as_ref().expect("only a pool with turns queues its writes");
@@ -147,24 +153,28 @@ impl Db {
     }
 }
 
-async fn session(shared: &Shared, connection: Result<Connection>) -> Result<Session<'_>> {
+async fn start_session(shared: &Shared, connection: Result<Connection>) -> Result<Session<'_>> {
     shared.session(Checkout::Pooled(connection?), Operation::Unnamed, 0).await
 }
 
+/// Whether a write that has got the turn should take waiting ones along.
+fn should_form_group(shared: &Shared, access: Access) -> bool {
+    access == Access::Shared
+        && shared.pool.turn.as_ref().is_some_and(|queue| queue.has_waiters())
+        // With deferred checks, one write could hide the violation of another.
+        && !shared.pool.source.defers_checks()
+}
+
+/// Runs the write that has got the turn, if possible in one transaction with waiting ones.
 async fn run_group(first: Queued, turn: Arc<Permit>) {
     let Queued { write, access, is_request, shared, .. } = first;
     let connection = shared.pool.acquire_in_turn(write.since, Arc::clone(&turn)).await;
-    match session(&shared, connection).await {
-        // With deferred checks, one write could hide the violation of another.
-        Ok(session)
-            if access == Access::Shared
-                && shared.pool.turn.as_ref().is_some_and(|queue| queue.has_waiters())
-                && !shared.pool.source.defers_checks() =>
-        {
+    match start_session(&shared, connection).await {
+        Ok(session) if should_form_group(&shared, access) => {
             let start = Instant::now();
             let group = Group { turn, start, has_request: is_request, receipts: Vec::new() };
-            let left = run_together(session, write, group).await;
-            join_all(left.into_iter().map(|write| run_alone(&shared, write))).await;
+            let to_repeat = run_together(session, write, group).await;
+            join_all(to_repeat.into_iter().map(|write| run_alone(&shared, write))).await;
         }
         session => {
             drop(turn);
@@ -176,7 +186,7 @@ async fn run_group(first: Queued, turn: Arc<Permit>) {
 /// Waits for another turn, and runs a write with a commit of its own.
 async fn run_alone(shared: &Shared, write: Write) {
     let connection = shared.pool.acquire(write.since, true, None).await;
-    write.finish(session(shared, connection).await).await;
+    write.finish(start_session(shared, connection).await).await;
 }
 
 /// Runs writes in one transaction. Returns those that had no effect and must run alone.
@@ -184,13 +194,17 @@ async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) 
     if session.begin().await.is_err() {
         return vec![first];
     }
+    // Each write now acts as in a caller's transaction, so it doesn't commit the shared one.
     session.depth = 1;
+
     let mut next = Some(first);
     let mut tried = Vec::new();
     while let Some(mut write) = next {
         let outcome = write.attempt(&mut session).await;
         if !is_intact(&mut session).await {
-            // Its error may come from the others' rows or their space. Its time is used up, though.
+            // The transaction is lost. This write is repeated too, because the rows of the others,
+            // or the space that they take, may have caused its error. But after a timeout, it has
+            // no time left.
             if matches!(outcome, Ok(Err(Error::Timeout))) {
                 write.answer(outcome);
             } else {
@@ -201,22 +215,33 @@ async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) 
         tried.push((write, outcome));
         next = group.next();
     }
+
     let start = Instant::now();
     let committed = async { session.checkout.connection()?.commit(0).await }.await;
     // A caller's next operation finds the turn and the connection free.
     drop((session, group.turn));
-    let mut left = Vec::new();
+    answer_after_commit(tried, &committed, start)
+}
+
+/// Answers the writes of a transaction whose commit began at `start`. Returns those that must run
+/// alone, because the commit has failed without an effect.
+fn answer_after_commit(
+    tried: Vec<(Write, Outcome)>,
+    committed: &Result<()>,
+    start: Instant,
+) -> Vec<Write> {
+    let mut to_repeat = Vec::new();
     for (mut write, outcome) in tried {
         write.record_commit(start, committed.is_ok());
-        match &committed {
+        match committed {
             Ok(()) => write.answer(outcome),
             // After these two, the commit may have taken effect, so nothing must be repeated.
             Err(Error::Unconfirmed) => write.answer(Ok(Err(Error::Unconfirmed))),
             Err(Error::Connection(why)) => write.answer(Ok(Err(Error::Connection(why.clone())))),
-            Err(_) => left.push(write.again()),
+            Err(_) => to_repeat.push(write.again()),
         }
     }
-    left
+    to_repeat
 }
 
 /// Undoes what a failed write has left, and returns whether the shared transaction can go on.

@@ -80,19 +80,38 @@ impl Gather<Self> for u64 {
     }
 }
 
-#[derive(Default)]
-struct Found {
-    batches: Vec<Fetched>,
-    /// For each row, the key of its owner, its batch and its position; sorted.
-    places: Vec<(Identity, usize, usize)>,
+/// The table from which a query reads the owner's key of each related row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum KeySource {
+    /// The table that the relation leads to, whose spelling of a key may differ from the owner's.
+    Target,
+    /// The owners' table, which the query joins.
+    Owners,
 }
 
-impl Found {
+/// The related rows that have been read.
+#[derive(Default)]
+struct RowsByOwner {
+    batches: Vec<Fetched>,
+    /// One for each row, sorted by owner.
+    locations: Vec<Location>,
+}
+
+/// The owner of a related row, and its place in [`RowsByOwner::batches`].
+struct Location {
+    owner: Identity,
+    batch: usize,
+    row: usize,
+}
+
+impl RowsByOwner {
     /// Returns the batch and the position of each row of an owner.
-    fn of(&self, key: Identity) -> impl Iterator<Item = (&Fetched, usize)> {
-        let first = self.places.partition_point(|place| place.0 < key);
-        let own = self.places[first..].iter().take_while(move |place| place.0 == key);
-        own.map(|&(_, batch, row)| (&self.batches[batch], row))
+    fn of(&self, owner: Identity) -> impl Iterator<Item = (&Fetched, usize)> {
+        let first = self.locations.partition_point(|location| location.owner < owner);
+        self.locations[first..]
+            .iter()
+            .take_while(move |location| location.owner == owner)
+            .map(|location| (&self.batches[location.batch], location.row))
     }
 }
 
@@ -109,21 +128,24 @@ impl Fetch {
     }
 
     /// Returns the rows of each key. Owners that share a row each get a copy.
+    ///
+    /// `keys` has one key after the other, each with a value for each of its columns.
     pub(super) async fn run<R: Read, V: Gather<R>>(
         mut self,
         db: &Db,
         keys: &[Bound],
     ) -> Result<Vec<Option<V>>> {
-        let most = if self.yields == Yield::Parent { 1 } else { self.lift_limit(db) };
+        let max_rows = if self.yields == Yield::Parent { 1 } else { self.lift_limit(db) };
         let keys = keys.chunks(self.path[0].columns.len());
         if self.is_needless(db) {
             return Ok(keys.map(|_| Some(V::default())).collect());
         }
-        let found = self.find(db, distinct(keys.clone()), R::WIDTH).await?;
+
+        let related = self.find(db, distinct(keys.clone()), R::WIDTH).await?;
         let mut values = Vec::with_capacity(keys.len());
         for key in keys {
             let mut value = V::default();
-            for (batch, row) in found.of(Identity::of(key)).take(most) {
+            for (batch, row) in related.of(Identity::of(key)).take(max_rows) {
                 value.add(batch.read(row, 0)?);
             }
             values.push(Some(value));
@@ -136,10 +158,13 @@ impl Fetch {
     fn lift_limit(&mut self, db: &Db) -> usize {
         let Some(limit) = self.select.limit else { return usize::MAX };
         let Relation { target, target_columns, .. } = self.path[0];
-        let mut names = target_columns.iter().map(|column| &target.columns()[*column].name);
-        if !db.0.shared.pool.source.builder().can.indexes_foreign_keys
-            && !names.any(|name| target.indexes().any(|index| target.leads(index, name)))
-        {
+        let starts_index = |column: &usize| {
+            let name = &target.columns()[*column].name;
+            target.indexes().any(|index| target.leads(index, name))
+        };
+        let is_indexed = db.0.shared.pool.source.builder().can.indexes_foreign_keys
+            || target_columns.iter().any(starts_index);
+        if !is_indexed {
             self.select.limit = None;
             warn_once(format!(
                 "a `limit` reads all related rows of `{}`; give their foreign key `#[dd(index)]`",
@@ -149,13 +174,14 @@ impl Fetch {
         limit as usize
     }
 
-    async fn find(mut self, db: &Db, mut keys: Vec<&[Bound]>, width: usize) -> Result<Found> {
+    /// Reads the related rows of some distinct keys. A related row has `width` columns.
+    async fn find(mut self, db: &Db, mut keys: Vec<&[Bound]>, width: usize) -> Result<RowsByOwner> {
         let is_parent = self.yields == Yield::Parent;
         // A primary key leads to one row, which needs no order.
         if !is_parent || self.select.rows.shape.key() != self.path[0].target_columns {
             self.select.sorts = self.select.total_order();
         }
-        let mut found = Found::default();
+        let mut related = RowsByOwner::default();
 
         // Other keys can be equal for the database although they are spelled differently.
         let is_exact = keys
@@ -165,13 +191,13 @@ impl Fetch {
             .all(|value| matches!(value, Bound::Integer(_) | Bound::Uuid(_)));
         // Joining the owners would repeat a parent for all its children, so that is the last resort.
         if is_exact || is_parent {
-            self.read(db, (&keys, false), width, &mut found).await?;
+            self.read(db, &keys, KeySource::Target, width, &mut related).await?;
         }
         if !is_exact {
-            keys.retain(|key| found.of(Identity::of(key)).next().is_none());
-            self.read(db, (&keys, true), width, &mut found).await?;
+            keys.retain(|key| related.of(Identity::of(key)).next().is_none());
+            self.read(db, &keys, KeySource::Owners, width, &mut related).await?;
         }
-        Ok(found)
+        Ok(related)
     }
 
     /// Returns whether the query is valid and can find no row. Its aggregates are grouped by their
@@ -184,27 +210,31 @@ impl Fetch {
             && db.0.shared.pool.source.builder().select(&self.select).is_ok()
     }
 
+    /// Adds the rows of some keys to `related`, with as many statements as the limits require.
     async fn read(
         &mut self,
         db: &Db,
-        (mut keys, is_joined): (&[&[Bound]], bool),
+        mut keys: &[&[Bound]],
+        key_source: KeySource,
         width: usize,
-        found: &mut Found,
+        related: &mut RowsByOwner,
     ) -> Result<()> {
         let columns = self.path[0].columns;
-        let mut most =
+        let mut max_keys =
             if columns.len() > 1 || self.select.is_limited() { MAX_PARTS } else { MAX_KEYS };
         let mut key = Vec::new();
         while !keys.is_empty() {
-            let (batch, rest) = keys.split_at(most.min(keys.len()));
+            let (batch, rest) = keys.split_at(max_keys.min(keys.len()));
             let owners = Owners {
                 shape: self.owner,
                 path: self.path.clone(),
                 keys: batch.concat(),
-                is_joined,
+                is_joined: key_source == KeySource::Owners,
             };
             self.select.owners = Some(Box::new(owners));
-            // A limit repeats the arguments of the filter for each key.
+
+            // A limit repeats the arguments of the filter for each key, so they may be too many for
+            // one statement. `parts` is the number of statements that they need.
             let parts = OnceLock::new();
             let build = |builder: &Builder| {
                 let statement = builder.select_related(&self.select)?;
@@ -212,26 +242,30 @@ impl Fetch {
                 Ok(statement)
             };
             let rows = match (db.read(self.operation, &build).await, parts.get()) {
-                // It was refused before it was sent.
+                // The statement was refused before it was sent, so try again with fewer keys.
                 (Err(_), Some(parts @ 2..)) if batch.len() > 1 => {
-                    most = (batch.len() / parts).max(1);
+                    max_keys = (batch.len() / parts).max(1);
                     continue;
                 }
                 (rows, _) => rows?,
             };
             keys = rest;
-            found.places.reserve(rows.len());
+
+            // Each row ends with the key of its owner.
+            related.locations.reserve(rows.len());
             for row in 0..rows.len() {
                 key.clear();
                 for (at, column) in (width..).zip(columns) {
                     key.push(rows.rebind(row, at, self.owner.field(*column))?);
                 }
-                found.places.push((Identity::of(&key), found.batches.len(), row));
+                let owner = Identity::of(&key);
+                related.locations.push(Location { owner, batch: related.batches.len(), row });
             }
-            found.batches.push(rows);
+            related.batches.push(rows);
         }
+
         // The sort is stable, so the rows of each owner keep their order.
-        found.places.sort_by(|one, other| one.0.cmp(&other.0));
+        related.locations.sort_by(|one, other| one.owner.cmp(&other.owner));
         Ok(())
     }
 }
@@ -240,7 +274,7 @@ impl Fetch {
 fn distinct<'k>(keys: impl Iterator<Item = &'k [Bound]>) -> Vec<&'k [Bound]> {
     let mut keys: Vec<_> = keys.map(|key| (Identity::of(key), key)).collect();
     keys.retain(|(_, key)| !key.contains(&Bound::Null));
-    keys.sort_unstable_by(|one, other| one.0.cmp(&other.0));
-    keys.dedup_by(|one, other| one.0 == other.0);
-    keys.iter().map(|pair| pair.1).collect()
+    keys.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    keys.dedup_by(|(one, _), (other, _)| one == other);
+    keys.iter().map(|(_, key)| *key).collect()
 }

@@ -25,9 +25,15 @@ pub struct List {
     folds: Vec<Fold>,
     /// The number of columns so far.
     width: usize,
-    /// The columns that are selected only for relations, each with its position in the result.
-    keys: Vec<(usize, usize)>,
+    keys: Vec<KeyColumn>,
     result: Arc<OnceLock<Fetched>>,
+}
+
+/// A column that a [`List`] selects only because a relation starts at it.
+#[derive(Debug)]
+struct KeyColumn {
+    in_table: usize,
+    in_result: usize,
 }
 
 /// The columns of one relation in the result of a [`List`].
@@ -65,7 +71,12 @@ impl List {
         let shape = select.rows.shape;
         let mut list = Self::new(select);
         list.may_fold &= !db.0.shared.pool.source.builder().is_spread(shape);
-        list.add_keys(shape.tenant().filter(|_| db.spans_shards(shape)).as_slice());
+        // `Fetch::keep_tenants_apart` adds this column to the key of each relation.
+        if let Some(tenant) = shape.tenant()
+            && db.spans_shards(shape)
+        {
+            list.add_keys(&[tenant]);
+        }
         list
     }
 
@@ -89,7 +100,11 @@ impl List {
         if !self.may_fold {
             return None;
         }
-        let fold = fold_of(fetch).filter(|fold| self.width + fold.width() <= MAX_WIDTH)?;
+        let fold = fold_of(fetch)?;
+        if self.width + fold.width() > MAX_WIDTH {
+            return None;
+        }
+
         let first = self.width;
         let parent_key = match &fold {
             Fold::Parent { relation, columns, .. } => columns
@@ -109,23 +124,24 @@ impl List {
             return;
         }
         for &column in columns {
-            if self.keys.iter().any(|(known, _)| *known == column) {
+            if self.keys.iter().any(|key| key.in_table == column) {
                 continue;
             }
+            // The folds follow the selected terms, so a further term would shift their columns.
             if self.folds.is_empty() {
                 self.select.show(Term::column(column));
             } else {
                 self.folds.push(Fold::Key(column));
             }
-            self.keys.push((column, self.width));
+            self.keys.push(KeyColumn { in_table: column, in_result: self.width });
             self.width += 1;
         }
     }
 
     /// Returns a row's value in a column of [`Self::add_keys`].
     pub(super) fn key(&self, rows: &Fetched, row: usize, column: usize) -> Result<Bound> {
-        let added = self.keys.iter().find(|(known, _)| *known == column);
-        let &(_, at) = added.expect("each relation has added its keys");
+        let added = self.keys.iter().find(|key| key.in_table == column);
+        let at = added.expect("each relation has added its keys").in_result;
         if rows.0.is_null(row, at) {
             return Ok(Bound::Null);
         }
@@ -150,7 +166,8 @@ impl Columns {
         let mut values = Vec::with_capacity(rows.len());
         for row in 0..rows.len() {
             let mut value = V::default();
-            if self.parent_key.is_none_or(|key| !rows.0.is_null(row, key)) {
+            let lacks_parent = self.parent_key.is_some_and(|key| rows.0.is_null(row, key));
+            if !lacks_parent {
                 value.add(rows.read(row, self.first)?);
             }
             values.push(Some(value));
@@ -164,13 +181,9 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
     let [relation] = fetch.path[..] else { return None };
     let rows = &fetch.select.rows;
     match fetch.yields {
-        Yield::Parent
-            if matches!(rows.node, Node::Absent)
-                && fetch.select.formulas.is_empty()
-                && (fetch.owner.tenant().is_some() || rows.shape.tenant().is_none())
-                && rows.shape.key() == relation.target_columns =>
-        {
+        Yield::Parent if is_plain_lookup(fetch, relation) => {
             let mut columns = fetch.select.plain_columns()?;
+            // This column shows whether the parent exists.
             if !columns.contains(&relation.target_columns[0]) {
                 columns.push(relation.target_columns[0]);
             }
@@ -182,6 +195,16 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
         }
         _ => None,
     }
+}
+
+/// Whether a parent is found by its primary key, without a filter or a formula. If the parent has a
+/// tenant, its child must have one too.
+fn is_plain_lookup(fetch: &Fetch, relation: Relation) -> bool {
+    let parents = &fetch.select.rows;
+    matches!(parents.node, Node::Absent)
+        && fetch.select.formulas.is_empty()
+        && (fetch.owner.tenant().is_some() || parents.shape.tenant().is_none())
+        && parents.shape.key() == relation.target_columns
 }
 
 /// Returns whether an ordinary index of all rows starts with the target column.

@@ -83,6 +83,8 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         })
     }
 
+    /// Collects the keys of a list with this number of `rows`, and returns the future that reads
+    /// their values.
     fn start(mut self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<V> {
         if let RelatedRows::Statement(fetch, keys) = &mut self.source {
             fetch.keep_tenants_apart(db);
@@ -118,16 +120,13 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         V: Gather<R>,
     {
         let columns = fetch.path[0].columns;
-        Self::new(
-            columns,
-            RelatedRows::Statement(Box::new(fetch), Vec::new()),
-            |db, source| async move {
-                match source {
-                    RelatedRows::Statement(fetch, keys) => fetch.run(&db, &keys).await,
-                    RelatedRows::List(columns) => columns.read(),
-                }
-            },
-        )
+        let source = RelatedRows::Statement(Box::new(fetch), Vec::new());
+        Self::new(columns, source, |db, source| async move {
+            match source {
+                RelatedRows::Statement(fetch, keys) => fetch.run(&db, &keys).await,
+                RelatedRows::List(columns) => columns.read(),
+            }
+        })
     }
 
     /// Loads further relations for the rows of all owners together.
@@ -138,6 +137,8 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         let read = self.read;
         Related::new(self.columns, self.source, |db, source| async move {
             let lists = read(db.clone(), source).await?;
+
+            // The owners' lists are joined into one, and split again by their lengths afterwards.
             let mut all = Vec::with_capacity(lists.len());
             let mut append = |list: V| {
                 let before = all.len();
@@ -145,6 +146,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
                 all.len() - before
             };
             let lengths: Vec<_> = lists.into_iter().map(|list| list.map(&mut append)).collect();
+
             let mut loaded = load_whole(&db, all, relations).await?.into_iter();
             let mut take = |length| {
                 let mut value = W::default();
@@ -217,6 +219,7 @@ type Tail<L> = <<L as Load>::Row as Loaded<<L as Load>::Table>>::Tail;
 pub(crate) type Selected<Head, L> =
     Vec<<<L as Load>::Row as Loaded<<L as Load>::Table>>::With<Head>>;
 
+/// Loads the relations of whole rows, and pairs each row with its values.
 fn load_whole<L: Load>(db: &Db, rows: Vec<L::Table>, relations: L) -> Values<L::Row> {
     let tails = relations.load(db, rows.len(), &|row, column| Ok(rows[row].bind_column(column)));
     Box::pin(async move {
@@ -226,13 +229,17 @@ fn load_whole<L: Load>(db: &Db, rows: Vec<L::Table>, relations: L) -> Values<L::
 }
 
 /// Runs the statements of one level at the same time, if each can have a connection to a server.
+/// Otherwise it does nothing, and the caller awaits them one after another.
 async fn overlap(db: &Db, relations: &mut [&mut (dyn Future<Output = ()> + Send + Unpin)]) {
     if !db.is_open_pool() || !db.0.shared.pool.can_overlap() {
         return;
     }
     poll_fn(|context| {
-        let polls = relations.iter_mut().map(|relation| Pin::new(relation).poll(context));
-        if polls.filter(Poll::is_pending).count() == 0 { Poll::Ready(()) } else { Poll::Pending }
+        let mut all_are_ready = true;
+        for relation in &mut *relations {
+            all_are_ready &= Pin::new(relation).poll(context).is_ready();
+        }
+        if all_are_ready { Poll::Ready(()) } else { Poll::Pending }
     })
     .await;
 }
@@ -287,6 +294,7 @@ macro_rules! tuples {
                         let values = Pin::new(&mut $name).take_output().expect("it is done");
                         let mut $name = values?.into_iter();
                     )*
+                    // Every iterator must advance before a missing value omits the row.
                     let complete = |_| {
                         $(let $name = $name.next().flatten();)*
                         Some(($($name?,)*))

@@ -75,15 +75,18 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     /// Returns the condition that a required parent is not deleted and meets `nested`.
     fn needs(&self, nested: Node) -> Node {
         let with_deleted = self.filter.as_ref().is_some_and(|rows| rows.with_deleted);
-        let is_certain = with_deleted || R::shape().deleted.is_none();
-        if V::NULLABLE || is_certain && matches!(nested, Node::Absent) {
+        let may_be_deleted = !with_deleted && R::shape().deleted.is_some();
+        let may_be_missing = may_be_deleted || !matches!(nested, Node::Absent);
+        if V::NULLABLE || !may_be_missing {
             return Node::Absent;
         }
+
         if !with_deleted {
             Column::<T, V, R>::new(self.step.column).warn_of_omission();
         }
         let parents = Rows { with_deleted, ..Rows::new(R::shape(), nested) };
-        // Negated, it becomes a lookup for each row. For `IN`, SQLite would read all parents.
+        // The double negation makes it a lookup for each row. For `IN`, SQLite would read all
+        // parents.
         let lacks = Node::Not(Box::new(Node::Has(self.step.relation(), Box::new(parents))));
         Node::Not(Box::new(lacks))
     }
@@ -102,6 +105,8 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         }
     }
 
+    /// Unwraps the parent unless the column is nullable. A row without its required parent is
+    /// omitted.
     fn only<X: Send + 'static>(parent: Related<T, Option<X>>, needs: Node) -> Related<T, V::Map<X>>
     where
         V::Map<X>: 'static,

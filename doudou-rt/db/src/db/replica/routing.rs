@@ -44,6 +44,7 @@ impl Db {
                     .into(),
             ));
         }
+
         let mut nodes = Vec::new();
         for url in shared.options.replicas.targets() {
             for (name, mut target) in backend::admin(url)?.as_replicas()? {
@@ -51,6 +52,7 @@ impl Db {
                 nodes.push((name, Options { target, is_replica: true, ..shared.options.clone() }));
             }
         }
+
         let open: Open = |options| {
             Box::pin(async {
                 backend::open(options).await.inspect(|pool| METRICS.watch(Arc::downgrade(pool)))
@@ -73,14 +75,19 @@ impl Db {
     #[inline]
     pub(in crate::db) fn replica_route(&self) -> Option<(&Replicas, &ReadHistory)> {
         let Use::Replicas(history) = &self.0.view.as_ref()?.usage else { return None };
-        Some((self.0.shared.replicas.get().filter(|_| self.is_open_pool())?, history))
+        let replicas = self.0.shared.replicas.get()?;
+        if !self.is_open_pool() {
+            return None;
+        }
+        Some((replicas, history))
     }
 
     /// Makes the caller's next reads see all that a read on the primary could have seen so far.
     pub(super) fn follow_primary(&self) {
-        if let Some((_, own)) = self.replica_route() {
-            Current::caller().as_deref().map_or(own, |caller| &caller.history).add(self.identity());
-        }
+        let Some((_, handle_history)) = self.replica_route() else { return };
+        let caller = Current::caller();
+        let history = caller.as_deref().map_or(handle_history, |caller| &caller.history);
+        history.add(self.identity());
     }
 
     /// Runs a read on a replica that is recent enough for the caller, or else on the primary.
@@ -96,6 +103,7 @@ impl Db {
         let can_wait =
             caller.is_some_and(|caller| caller.is_job && caller.writes() == Writes::None);
         let max_wait = if can_wait { JOB_CATCH_UP_TIMEOUT } else { CATCH_UP_TIMEOUT };
+
         let mut failure = None;
         if let Some(choice) = replicas.choose(Bookmark::of_caller(caller), history, max_wait).await
         {
@@ -112,6 +120,7 @@ impl Db {
                 Err(error) => failure = Some((&choice.node.name, error)),
             }
         }
+
         let mut session = self.session(operation).await?;
         let outcome = reading.run(&mut session).await?;
         history.add(self.identity());
@@ -136,9 +145,10 @@ impl Db {
         let connection = choice.connect(start, self.tenant_id()).await;
         record_wait(start, connection.is_some());
         let Some(mut connection) = connection else { return Ok(None) };
-        let id = connection.physical()?.tenure().and_then(|tenure| tenure.session);
+
+        let session_id = connection.physical()?.tenure().and_then(|tenure| tenure.session);
         let session = self.0.shared.session(Checkout::Pooled(connection), operation, 0).await?;
-        choice.watch(id, pin!(self.read_confirmed(choice, session, reading))).await
+        choice.watch(session_id, pin!(self.read_confirmed(choice, session, reading))).await
     }
 
     /// Returns `None` if the session lacks the needed commits, or the read takes locks.
@@ -153,6 +163,7 @@ impl Db {
         if !choice.confirm(session.checkout.connection()?).await? {
             return Ok(None);
         }
+
         let outcome = match reading {
             Reading::Typed(build) => {
                 let query = build(&session.builder)?;
@@ -163,7 +174,11 @@ impl Db {
             }
             Reading::Raw(sql, values) => session.run_script(sql, values.to_vec(), true).await?,
         };
-        Ok(choice.confirm_again(session.checkout.connection()?).await?.then_some(outcome))
+
+        if !choice.confirm_again(session.checkout.connection()?).await? {
+            return Ok(None);
+        }
+        Ok(Some(outcome))
     }
 }
 

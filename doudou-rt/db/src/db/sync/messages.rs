@@ -21,10 +21,11 @@ impl Progress for Log {
         // The types, indexes and comments of a new table are part of creating it.
         let created: BTreeSet<_> =
             statements.iter().filter(creates).map(|statement| &statement.table).collect();
-        statements
-            .iter()
-            .filter(|statement| creates(statement) || !created.contains(&statement.table))
-            .for_each(log);
+        for statement in statements {
+            if statement.effect() == Effect::Create || !created.contains(&statement.table) {
+                log(statement);
+            }
+        }
     }
 
     fn warned(&mut self, text: &str) {
@@ -44,20 +45,24 @@ fn log(statement: &Statement) {
         Effect::Rename | Effect::Alter => "altered",
         Effect::Drop => "dropped",
     };
-    let describe = |change: &Change| {
-        Some(match (change.object(), change.sign()) {
-            (Object::Rows, _) => return None,
-            (Object::Table, _) => change.edit.to_string(),
-            (_, Sign::Add) => format!("added {}", change.title()),
-            (_, Sign::Change) => format!("changed {}", change.title()),
-            (_, Sign::Remove) => format!("removed {}", change.title()),
-        })
-    };
     let Statement { table, changes, .. } = statement;
     let changes: Vec<String> = changes.iter().filter_map(describe).collect();
     doudou_text::log!(target: TARGET, INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
 }
 
+/// Describes a change that has been made. A change of rows is not logged, and gives `None`.
+fn describe(change: &Change) -> Option<String> {
+    let text = match (change.object(), change.sign()) {
+        (Object::Rows, _) => return None,
+        (Object::Table, _) => change.edit.to_string(),
+        (_, Sign::Add) => format!("added {}", change.title()),
+        (_, Sign::Change) => format!("changed {}", change.title()),
+        (_, Sign::Remove) => format!("removed {}", change.title()),
+    };
+    Some(text)
+}
+
+/// Logs the differences that remain after a sync.
 pub(super) fn log_pending(survey: &Survey) {
     if let Some(text) = survey.second_tenant() {
         Log.noted(&text);
@@ -112,6 +117,7 @@ impl fmt::Display for Restraint {
     }
 }
 
+/// Returns the error for a step that this sync can't run.
 pub(super) fn refuse_step(name: &str, restraint: Option<&Restraint>) -> Error {
     super::failed(match restraint {
         Some(restraint) => format!("the step `{name}` has not run; {restraint}"),
@@ -119,6 +125,7 @@ pub(super) fn refuse_step(name: &str, restraint: Option<&Restraint>) -> Error {
     })
 }
 
+/// Returns the command `doudou ddl sync` with the table prefix, quoted for a message.
 pub(super) fn command(options: &Options) -> String {
     command_with("sync", options)
 }
@@ -152,12 +159,14 @@ fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
                 Sign::Change => "change",
                 Sign::Remove => "drop",
             };
-            let rows = change
-                .at_stake
-                .as_ref()
-                .and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
-            let _ =
-                writeln!(lines, "  {table}: {verb} {}{}", change.title(), rows.unwrap_or_default());
+            let rows = if let Some(stake) = &change.at_stake
+                && let Some(count) = stake.rows
+            {
+                format!(" ({stake}: {count})")
+            } else {
+                String::new()
+            };
+            let _ = writeln!(lines, "  {table}: {verb} {}{rows}", change.title());
         }
     }
     lines
@@ -172,10 +181,12 @@ pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
             refusals.concat()
         )));
     }
+
     let lines = lines(pass, |change| change.is_refused(&pass.allow));
     if lines.is_empty() {
         return Ok(());
     }
+    // A change that no permission allows has advice of its own.
     let mut refused = pass.plan.changes().filter(|change| change.is_refused(&pass.allow));
     let cure = match refused.find(|change| change.allow.is_none()) {
         Some(change) => change.advice().to_owned(),
@@ -187,8 +198,8 @@ pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
     Err(Error::Schema(format!("the tables differ from the structs:\n{lines}{cure}")))
 }
 
-/// Fails unless the version can start after a pass, or without it if it may change nothing. Logs
-/// what a person should know about the pass.
+/// Fails unless the version can start after a pass. If the sync may change nothing, the version
+/// must be able to start without the pass. Also logs the warnings about the pass.
 pub(super) fn review(
     pass: &Pass,
     release: &Release,
@@ -196,32 +207,41 @@ pub(super) fn review(
     options: &Options,
 ) -> Result<()> {
     pass.remarks().for_each(|finding| finding.report(&mut Log));
-    let differences = pass.survey.differences();
+
     if release.settings().mode == Mode::Apply || pass.has_refusals() {
         refuse(pass, options)?;
     } else if !pass.is_empty() {
-        let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
-        let cure = match restraint {
-            Some(restraint @ Restraint::Production(_)) => {
-                format!("{restraint}, or run {}", command(options))
-            }
-            Some(restraint) => restraint.to_string(),
-            None => format!(
-                "run {}, or set DB_SYNC=apply; if another program migrates these tables, run {}",
-                command(options),
-                command_with("sync --reverse", options)
-            ),
-        };
-        let text = format!(
-            "the tables differ from the structs:\n{}{}{cure}",
-            lines(pass, |_| true),
-            work.collect::<String>()
-        );
-        if differences.iter().any(|difference| difference.is_needed) {
+        let text = describe_unapplied(pass, restraint, options);
+        if pass.survey.differences().iter().any(|difference| difference.is_needed) {
             return Err(Error::Schema(text));
         }
         doudou_text::log!(target: TARGET, WARN, "{text}");
     }
+
+    log_kept(pass, release);
+    Ok(())
+}
+
+/// Lists the changes of a pass that the sync may not apply, and says how to get them applied.
+fn describe_unapplied(pass: &Pass, restraint: Option<&Restraint>, options: &Options) -> String {
+    let changes = lines(pass, |_| true);
+    let work: String = pass.survey.work().into_iter().map(|line| format!("  {line}\n")).collect();
+    let cure = match restraint {
+        Some(restraint @ Restraint::Production(_)) => {
+            format!("{restraint}, or run {}", command(options))
+        }
+        Some(restraint) => restraint.to_string(),
+        None => format!(
+            "run {}, or set DB_SYNC=apply; if another program migrates these tables, run {}",
+            command(options),
+            command_with("sync --reverse", options)
+        ),
+    };
+    format!("the tables differ from the structs:\n{changes}{work}{cure}")
+}
+
+/// Warns of the differences that a plan leaves unchanged in the tables of this version.
+fn log_kept(pass: &Pass, release: &Release) {
     for Kept { table, reason } in &pass.plan.kept {
         // The indexes of a postponed change are logged with that.
         let key = pass.survey.naming().parse(table);
@@ -230,5 +250,4 @@ pub(super) fn review(
             doudou_text::log!(target: TARGET, WARN, table, "{reason}");
         }
     }
-    Ok(())
 }

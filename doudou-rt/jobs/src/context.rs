@@ -130,21 +130,24 @@ impl Context {
 
     /// Returns the current request for an attempt. Without a request, the job's id stands for one.
     pub(crate) fn current(&self, id: &str, deadline: Option<Instant>) -> Current {
-        let trace = self.traceparent.as_ref().and_then(|parent| {
-            let mut headers = HeaderMap::new();
-            headers.insert(TRACEPARENT, parent.parse().ok()?);
-            if let Some(state) = self.tracestate.as_ref().and_then(|state| state.parse().ok()) {
-                headers.insert("tracestate", state);
-            }
-            TraceContext::from_headers(&headers).map(Box::new)
-        });
         Current {
             id: self.request_id.as_deref().unwrap_or(id).parse().ok(),
-            trace,
+            trace: self.trace().map(Box::new),
             deadline,
             tenant: self.tenant.as_deref().map(Into::into),
             caller: Some(Caller::of_job()),
             propagated: None,
         }
+    }
+
+    /// Parses the stored trace headers. An invalid `tracestate` is left out.
+    fn trace(&self) -> Option<TraceContext> {
+        let parent = self.traceparent.as_ref()?;
+        let mut headers = HeaderMap::new();
+        headers.insert(TRACEPARENT, parent.parse().ok()?);
+        if let Some(state) = self.tracestate.as_ref().and_then(|state| state.parse().ok()) {
+            headers.insert("tracestate", state);
+        }
+        TraceContext::from_headers(&headers)
     }
 }

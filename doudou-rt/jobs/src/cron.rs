@@ -53,30 +53,31 @@ impl Rule {
             warnings
                 .push("has no tick in the future, so it never runs; a seventh field is the year");
         }
+
+        // The field for the second is optional.
         let mut fields: Vec<&str> = self.cron.split_whitespace().collect();
         if fields.len() == 5 {
             fields.insert(0, "0");
         }
         let [_, _, _, day, _, weekday, ..] = fields[..] else { return warnings };
-        if [day, weekday].iter().all(|field| !matches!(*field, "*" | "?"))
-            && (day.starts_with('*') || weekday.starts_with('*'))
-        {
+
+        let restricts_both = [day, weekday].iter().all(|field| !matches!(*field, "*" | "?"));
+        if restricts_both && (day.starts_with('*') || weekday.starts_with('*')) {
             warnings.push(
                 "runs if the day or the weekday matches, but Vixie cron requires both; to confirm \
                  this, write a range in place of `*`",
             );
         }
+
         let is_quartz = fields.len() == 7 || day == "?" || weekday.contains(['#', 'L', 'l']);
         let is_number = |part: &str| part.starts_with(|first: char| first.is_ascii_digit());
         if is_quartz && weekday.split([',', '-']).any(is_number) {
             warnings
                 .push("counts Monday as 1, but Quartz counts it as 2; write a name such as `MON`");
         }
-        let oversteps = |(field, size): (&&str, u32)| {
-            let steps = field.split(',').filter_map(|part| part.split_once('/'));
-            steps.filter_map(|(_, step)| step.parse::<u32>().ok()).any(|step| step > size)
-        };
-        if fields.iter().zip([60, 60, 24, 31, 12, 7]).any(oversteps) {
+
+        let field_sizes = [60, 60, 24, 31, 12, 7];
+        if fields.iter().zip(field_sizes).any(|(field, size)| has_step_above(field, size)) {
             warnings.push(
                 "has a step beyond the range of its field, so only the first value matches: \
                  `*/90` minutes is hourly",
@@ -105,6 +106,14 @@ impl Rule {
             None => Err(format!("`{}` names no day that exists", self.cron)),
         }
     }
+}
+
+/// Whether a field of a cron expression has a step, the number after a `/`, above `limit`.
+fn has_step_above(field: &str, limit: u32) -> bool {
+    field
+        .split(',')
+        .filter_map(|part| part.split_once('/'))
+        .any(|(_, step)| step.parse::<u32>().is_ok_and(|step| step > limit))
 }
 
 impl Ticks {

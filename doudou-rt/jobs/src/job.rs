@@ -58,10 +58,12 @@ impl Job {
     }
 
     fn checked(kind: Cow<'static, str>, payload: serde_json::Result<String>) -> Self {
-        let call = match payload {
-            _ if kind.chars().count() > LONGEST_NAME => Err(Error::Unsupported(format!(
+        if kind.chars().count() > LONGEST_NAME {
+            return Self::refused(Error::Unsupported(format!(
                 "the name of the job `{kind}` has more than {LONGEST_NAME} characters"
-            ))),
+            )));
+        }
+        let call = match payload {
             Ok(payload) if payload.len() > LARGEST => Err(invalid(format!(
                 "the arguments of the job `{kind}` have {} bytes as JSON, and the limit is 1 MiB; \
                  store the data in a table, and pass its key",
@@ -276,32 +278,42 @@ impl Later {
         let (kind, payload) = job.call?;
         check_name("unique key", unique.as_deref(), &kind)?;
         check_name("key", key.as_deref(), &kind)?;
-        if let Some(name) = unique.as_deref().filter(|_| owner.is_inherited && !is_debounced) {
-            let former =
-                job.scope.as_ref().map_or(name.to_owned(), |scope| digest(&[&scope.name, name]));
-            let stored = Store::of(&db).unowned_payload(&kind, "unique_key", &former).await?;
-            if stored.is_some_and(|stored| owner.recognises(name, [&stored, &payload])) {
+
+        // Version 0.1.8 stored the unique key without an inherited tenant, so a duplicate may hold
+        // the key in that form.
+        if owner.is_inherited
+            && !is_debounced
+            && let Some(name) = unique.as_deref()
+        {
+            let former_key = match &job.scope {
+                Some(scope) => digest(&[&scope.name, name]),
+                None => name.to_owned(),
+            };
+            let stored = Store::of(&db).unowned_payload(&kind, "unique_key", &former_key).await?;
+            if stored.is_some_and(|stored| owner.recognises(name, &stored, &payload)) {
                 return Ok(None);
             }
         }
+
         unique = unique.map(|unique| owner.qualify(&unique));
         if let (Some(unique), Some(Scope { name, contains })) = (&mut unique, job.scope) {
+            // A job that was stored without a scope is a duplicate too, if it belongs to this one.
             let unscoped = Store::of(&db).payload_with(&kind, unique).await?;
             if !is_debounced && unscoped.is_some_and(|payload| contains(&name, &payload)) {
                 return Ok(None);
             }
             *unique = digest(&[&name, unique]);
         }
+
         let mut context = Context::of_current_request();
         context.key = key.map(|key| within_tenant(&db, key));
         context.tenant = owner.tenant;
         context.is_shared = unique.is_some() && db.has_all_tenants();
         context.priority = priority;
         context.unique.clone_from(&unique);
-        let own = OWN_UNIQUE_KEY.try_get().ok().flatten();
-        let is_own =
-            own.is_some_and(|(own_kind, own_key)| own_kind == kind && Some(own_key) == unique);
-        let follows_running = is_debounced || is_own && is_next_run(&kind, due);
+
+        let is_own_key = unique.as_deref().is_some_and(|key| is_key_of_running_job(&kind, key));
+        let follows_running = is_debounced || (is_own_key && is_next_run(&kind, due));
         Ok(Some(NewJob { unique, follows_running, ..NewJob::of(&kind, payload, context, due) }))
     }
 }
@@ -349,6 +361,12 @@ pub fn store_all<I: IntoIterator<Item = Later>>(jobs: I) -> Storing<Vec<Option<S
         let duplicates = store.insert(&rows).await?;
         Ok(ids.into_iter().map(|id| id.filter(|id| !duplicates.contains(id))).collect())
     })
+}
+
+/// Whether the caller runs in a job of this kind that has the stored unique key `key`.
+fn is_key_of_running_job(kind: &str, key: &str) -> bool {
+    let Ok(Some((running_kind, running_key))) = OWN_UNIQUE_KEY.try_get() else { return false };
+    running_kind == kind && running_key == key
 }
 
 /// Whether a job that stores itself under its own unique key means its next run. Without a delay,

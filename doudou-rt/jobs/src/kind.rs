@@ -105,7 +105,8 @@ impl Kind {
         Self { schedule: Some((Rule { cron: cron.into(), zone: zone.into() }, missed)), ..self }
     }
 
-    pub(crate) fn places(&self) -> usize {
+    /// Returns the number of jobs of this kind that a process runs at once.
+    pub(crate) fn concurrency_limit(&self) -> usize {
         self.concurrency.unwrap_or(if self.schedule.is_some() { 1 } else { 10 }) as usize
     }
 

@@ -23,7 +23,7 @@ pub(crate) struct Owner {
 impl Owner {
     pub(crate) fn of(db: &Db) -> Self {
         let inherits = db.tenant_id().is_none() && db.has_tenants() && !db.has_all_tenants();
-        let inherited = inherits.then(|| JOB_TENANT.try_get().ok().flatten()).flatten();
+        let inherited = if inherits { JOB_TENANT.try_get().ok().flatten() } else { None };
         Self {
             is_inherited: inherited.is_some(),
             tenant: inherited.or(db.tenant_id().map(str::to_owned)),
@@ -35,22 +35,27 @@ impl Owner {
         qualified(self.tenant.as_deref(), name.to_owned())
     }
 
-    /// Whether a job or schedule that has `name` without a tenant is this tenant's: it has the same
-    /// arguments, or the tenant's id in its name and in the same argument.
-    pub(crate) fn recognises(&self, name: &str, [stored, payload]: [&str; 2]) -> bool {
+    /// Whether a job or schedule that was stored under `name` without a tenant belongs to this
+    /// tenant. `stored` is its payload, and `payload` that of the new call.
+    ///
+    /// It does if the payloads are equal, and either have arguments or the name contains the
+    /// tenant's id. It also does if that id is in the name and in the same argument of both.
+    pub(crate) fn recognises(&self, name: &str, stored: &str, payload: &str) -> bool {
         let Some(tenant) = &self.tenant else { return false };
-        let words = |text: &str| {
-            format!(" {} ", text.replace(|letter: char| !letter.is_alphanumeric(), " "))
-        };
-        let [old, new] = [stored, payload]
-            .map(|json| serde_json::from_str::<Map<String, Value>>(json).unwrap_or_default());
-        let is_id = |value: &Value| value.to_string().trim_matches('"') == tenant;
-        let is_named = words(name).contains(&words(tenant));
-        stored == payload && (is_named || !new.is_empty())
-            || is_named
-                && new
-                    .iter()
-                    .any(|(argument, value)| is_id(value) && old.get(argument) == Some(value))
+        let name_has_tenant = spaced_words(name).contains(&spaced_words(tenant));
+        let arguments = parse_arguments(payload);
+        if stored == payload && (name_has_tenant || !arguments.is_empty()) {
+            return true;
+        }
+        if !name_has_tenant {
+            return false;
+        }
+
+        let stored_arguments = parse_arguments(stored);
+        arguments.iter().any(|(argument, value)| {
+            let is_tenant_id = value.to_string().trim_matches('"') == tenant;
+            is_tenant_id && stored_arguments.get(argument) == Some(value)
+        })
     }
 
     /// Warns once of a plain handle, which doesn't find the schedules that a tenant's job has stored.
@@ -60,6 +65,17 @@ impl Owner {
             WARNING.call_once(|| tracing::warn!(kind, "a plain handle doesn't find the schedules of tenants or of their jobs; use `db.tenant(id)`, or `db.all_tenants()`"));
         }
     }
+}
+
+/// Returns `text` with a space for each separator and at both ends, so that `contains` matches only
+/// whole words.
+fn spaced_words(text: &str) -> String {
+    format!(" {} ", text.replace(|letter: char| !letter.is_alphanumeric(), " "))
+}
+
+/// Returns the arguments in a payload by name, or none if it isn't a JSON object.
+fn parse_arguments(payload: &str) -> Map<String, Value> {
+    serde_json::from_str(payload).unwrap_or_default()
 }
 
 /// Returns the stored form of a key, which differs between the tenants of handles.

@@ -66,9 +66,10 @@ impl Job {
         let owner = Owner::of(db);
         owner.warn_if_unstated(db, &kind);
         let store = Store::of(db);
-        let had_former = has_former(&store, &owner, [&kind, &name, &payload]).await?
+        let had_former = has_former(&store, &owner, &kind, &name, &payload).await?
             && store.unschedule(&kind, &name).await?;
-        Ok(store.unschedule(&kind, &owner.qualify(&name)).await? || had_former)
+        let had_current = store.unschedule(&kind, &owner.qualify(&name)).await?;
+        Ok(had_current || had_former)
     }
 }
 
@@ -76,13 +77,15 @@ impl Job {
 async fn has_former(
     store: &Store,
     owner: &Owner,
-    [kind, name, payload]: [&str; 3],
+    kind: &str,
+    name: &str,
+    payload: &str,
 ) -> Result<bool> {
-    Ok(owner.is_inherited
-        && store
-            .scheduled_payload(kind, name)
-            .await?
-            .is_some_and(|stored| owner.recognises(name, [&stored, payload])))
+    if !owner.is_inherited {
+        return Ok(false);
+    }
+    let stored = store.scheduled_payload(kind, name).await?;
+    Ok(stored.is_some_and(|stored| owner.recognises(name, &stored, payload)))
 }
 
 impl Schedule {
@@ -111,15 +114,17 @@ impl Schedule {
         check_name("schedule name", Some(&self.recurrence.name), &kind)?;
         check_name("key", self.key.as_deref(), &kind)?;
         self.recurrence.rule.ticks().map_err(invalid)?;
+
+        let store = Store::of(&self.db);
+        let replaces_former = has_former(&store, &self.owner, &kind, &name, &payload).await?;
+        let former_name = if replaces_former { Some(name.as_str()) } else { None };
+        self.owner.warn_if_unstated(&self.db, &kind);
+
         let mut context = Context::default();
         context.key = self.key.map(|key| within_tenant(&self.db, key));
-        let store = Store::of(&self.db);
-        let former =
-            has_former(&store, &self.owner, [&kind, &name, &payload]).await?.then_some(&*name);
-        self.owner.warn_if_unstated(&self.db, &kind);
         context.tenant = self.owner.tenant;
         context.is_shared = self.db.has_all_tenants();
-        store.schedule(&kind, &payload, context, self.recurrence, former).await
+        store.schedule(&kind, &payload, context, self.recurrence, former_name).await
     }
 }
 

@@ -87,6 +87,8 @@ impl Signals {
         });
     }
 
+    /// Takes the kinds to send next. If there are none, it leaves `None` behind, so that the next
+    /// `notify` starts a new task.
     fn take_unsent(&self) -> Option<BTreeSet<Arc<str>>> {
         let mut unsent = self.unsent();
         let kinds = unsent.take().filter(|kinds| !kinds.is_empty())?;
@@ -94,14 +96,18 @@ impl Signals {
         Some(kinds)
     }
 
+    /// Wakes the workers of this process, unless it has sent the notification itself.
+    fn on_notification(&self, payload: &str) {
+        if let Some((origin, kind)) = payload.split_once(' ')
+            && origin != self.origin
+        {
+            self.wake(kind.into(), Duration::ZERO);
+        }
+    }
+
     /// Passes on the notifications of other processes. Returns if the database has none.
     pub(crate) async fn listen(self: Arc<Self>, db: Db) {
-        let receive = |payload: &str| {
-            if let Some((_, kind)) = payload.split_once(' ').filter(|parts| parts.0 != self.origin)
-            {
-                self.wake(kind.into(), Duration::ZERO);
-            }
-        };
+        let receive = |payload: &str| self.on_notification(payload);
         loop {
             self.is_deaf.store(false, Ordering::Relaxed);
             let ended = db.listen(self.channel, &receive).await;

@@ -46,6 +46,13 @@ pub struct Run {
 #[derive(Debug)]
 pub struct TestWorker(Prepared);
 
+/// The scheduling state of one kind of job.
+#[derive(Default)]
+struct Lane {
+    cursor: ClaimCursor,
+    upkeep: Upkeep,
+}
+
 fn or_panic<T>(result: Result<T>) -> T {
     result.unwrap_or_else(|error| panic!("cannot run the jobs of the test: {error}"))
 }
@@ -71,7 +78,8 @@ impl TestWorker {
         worker.store.freeze(time.unwrap_or(worker.store.time().await?));
         #[cfg(feature = "topics")]
         worker.subscribe(true).await?;
-        worker.register().await.map(|()| Self(worker))
+        worker.register().await?;
+        Ok(Self(worker))
     }
 
     /// Runs the jobs that are due, including those that they store, and those of the events that the
@@ -105,30 +113,35 @@ impl TestWorker {
     async fn run_at(&self, now: i64, runs: &mut Vec<Run>) -> Result<Option<i64>> {
         let Self(worker) = self;
         let kinds = worker.kinds();
-        let mut lanes: Vec<(ClaimCursor, Upkeep)> =
-            kinds.iter().map(|_| Default::default()).collect();
-        let demand =
+        let mut lanes: Vec<Lane> = kinds.iter().map(|_| Lane::default()).collect();
+        let request =
             ClaimRequest { limit: 1, lease: worker.lease(), takes_suspect: true, held: Vec::new() };
         'next: loop {
             assert!(runs.len() < MOST_RUNS, "the jobs don't end; the last was {:?}", runs.last());
-            let mut times = Vec::new();
-            for (at, (_, upkeep)) in lanes.iter_mut().enumerate() {
-                times.extend(worker.keep_up(at, upkeep).await?);
+
+            let mut due_times = Vec::new();
+            for (at, lane) in lanes.iter_mut().enumerate() {
+                due_times.extend(worker.keep_up(at, &mut lane.upkeep).await?);
             }
-            if times.contains(&now) {
+            let has_more_upkeep = due_times.contains(&now);
+            if has_more_upkeep {
                 continue;
             }
+
+            // Claim one job at a time, from the kind whose job has been due the longest.
             let mut outlooks: Vec<_> = worker.peek(kinds).await?.into_iter().enumerate().collect();
             outlooks.sort_by_key(|(_, outlook)| outlook.claim());
             for (at, outlook) in outlooks {
                 let kind = &kinds[at].name;
-                let (search, upkeep) = &mut lanes[at];
-                search.rewind(outlook);
-                let (jobs, has_more) = worker.store.claim(kind, search, &demand).await?;
-                for mut job in jobs {
+                let Lane { cursor, upkeep } = &mut lanes[at];
+                cursor.rewind(outlook);
+                let claim = worker.store.claim(kind, cursor, &request).await?;
+                for mut job in claim.jobs {
                     // No lease is renewed here.
                     job.lease.safe_until = None;
-                    job.context.key.iter().for_each(|key| upkeep.lines.add(kind, key));
+                    if let Some(key) = &job.context.key {
+                        upkeep.lines.add(kind, key);
+                    }
                     let lease = job.lease.clone();
                     let ended = worker.attempt(at, job).await;
                     runs.push(Run {
@@ -136,20 +149,20 @@ impl TestWorker {
                         id: lease.id.to_string(),
                         error: ended.error,
                     });
-                    let changes: Vec<_> =
-                        ended.change.map(|change| (lease, change)).into_iter().collect();
-                    worker.store.write(&changes, worker.lease()).await?;
+                    let change = ended.change.map(|change| (lease, change));
+                    worker.store.write(change.as_slice(), worker.lease()).await?;
                 }
-                if has_more {
+                if claim.has_more {
                     continue 'next;
                 }
-                times.extend(outlook.claim().filter(|time| *time > now));
+                due_times.extend(outlook.claim().filter(|time| *time > now));
             }
+
             #[cfg(feature = "topics")]
             if worker.catch_up().await? {
                 continue;
             }
-            return Ok(times.into_iter().min());
+            return Ok(due_times.into_iter().min());
         }
     }
 }

@@ -32,10 +32,13 @@ pub struct Filter<'a> {
 
 impl Filter<'_> {
     fn matches(&self, context: &Text, errors: Option<Text>) -> bool {
-        let is_in_error =
-            |part| Note::read(errors).last().is_some_and(|note| note.error.contains(part));
-        self.key.is_none_or(|key| Context::read(&context.0).key.as_deref() == Some(key))
-            && self.error.is_none_or(is_in_error)
+        if let Some(key) = self.key
+            && Context::read(&context.0).key.as_deref() != Some(key)
+        {
+            return false;
+        }
+        let Some(text) = self.error else { return true };
+        Note::read(errors).last().is_some_and(|note| note.error.contains(text))
     }
 }
 
@@ -61,10 +64,8 @@ impl Store {
 
     /// Cancels a job that isn't done by deleting it, and returns whether there was such a job.
     pub async fn cancel(&self, id: &str) -> Result<bool> {
-        Ok(self
-            .atomically(|store| async move { store.cancel_rows(&[id.to_owned()]).await })
-            .await?
-            > 0)
+        let cancel = |store: Self| async move { store.cancel_rows(&[id.to_owned()]).await };
+        Ok(self.atomically(cancel).await? > 0)
     }
 
     /// Whether the job `id` was enqueued through the database handle of `tenant`.
@@ -82,25 +83,32 @@ impl Store {
             self.dialect.for_update
         );
         let rows: Vec<(String, Text, i64, Text, Option<i64>)> = self.query_on(&sql, ids).await?;
+
         let mut deleted = Vec::new();
         let mut running = Vec::new();
         let mut reminders = Vec::new();
         for (id, Text(kind), format, context, lease) in rows {
-            let key = Context::read(&context.0).key.filter(|_| READY.contains(&format));
-            // Cancelling doesn't interrupt a running attempt. A running job with a concurrency key
-            // is therefore only marked as ended, so that it counts against the key's limit until
-            // the attempt finishes.
-            if key.is_some() && lease.is_some() {
-                running.push(id);
-            } else {
-                reminders.extend(key.map(|key| Turn::reminder(&kind, digest(&[&kind, &key]))));
-                deleted.push(id);
+            // Only a job that has been admitted holds a slot of its concurrency key.
+            let is_admitted = READY.contains(&format);
+            let slot_key = if is_admitted { Context::read(&context.0).key } else { None };
+            match slot_key {
+                // Cancelling doesn't interrupt a running attempt. The job is therefore only marked
+                // as ended, so that it counts against the key's limit until the attempt finishes.
+                Some(_) if lease.is_some() => running.push(id),
+                // The slot becomes free, so make a worker check the key's queue.
+                Some(key) => {
+                    reminders.push(Turn::reminder(&kind, digest(&[&kind, &key])));
+                    deleted.push(id);
+                }
+                None => deleted.push(id),
             }
         }
+
         self.line_up(reminders).await?;
         let end = format!("format = {ENDED}, unique_key = NULL");
-        Ok(self.update_rows(JOBS, &end, &[], &running).await?
-            + self.delete_rows(JOBS, &deleted).await?)
+        let ended_rows = self.update_rows(JOBS, &end, &[], &running).await?;
+        let deleted_rows = self.delete_rows(JOBS, &deleted).await?;
+        Ok(ended_rows + deleted_rows)
     }
 
     /// Retries or cancels all jobs that match `filter`, in batches, and returns how many were
@@ -120,9 +128,17 @@ impl Store {
                 self.db.query(&sql, (&after, filter.kind, start)).await?;
             let Some((last, ..)) = rows.last() else { return Ok(changed) };
             after.clone_from(last);
-            let chosen = |(id, context, errors)| filter.matches(&context, errors).then_some(id);
-            let ids: &Vec<String> = &rows.into_iter().filter_map(chosen).collect();
+
+            let mut matching = Vec::new();
+            for (id, context, errors) in rows {
+                if filter.matches(&context, errors) {
+                    matching.push(id);
+                }
+            }
+
+            let ids: &[String] = &matching;
             let change = |store: Self| async move {
+                // Check the state again under the lock, because it may have changed since the read.
                 let column = format!("CASE WHEN {state} THEN id END");
                 let locked: Vec<Option<String>> = store.lock_rows(JOBS, &column, ids).await?;
                 let ids: Vec<String> = locked.into_iter().flatten().collect();
@@ -142,7 +158,10 @@ impl Store {
 
     /// Resumes a paused job kind, and wakes the workers.
     pub async fn resume(&self, kind: &str) -> Result<()> {
-        self.delete_rows(JOBS, &[pause_id(kind)]).await.map(|_| self.announcement(kind, 0)())
+        self.delete_rows(JOBS, &[pause_id(kind)]).await?;
+        let wake_workers = self.announcement(kind, 0);
+        wake_workers();
+        Ok(())
     }
 }
 

@@ -13,11 +13,17 @@ pub(super) const CHUNK: usize = 256;
 pub(super) fn runs<T>(mut items: &[T], most: usize) -> Vec<&[T]> {
     let mut runs = Vec::new();
     while !items.is_empty() {
-        let (run, rest) = items.split_at(4_usize.pow(items.len().min(most).max(1).ilog(4)));
+        let longest = items.len().min(most).max(1);
+        let (run, rest) = items.split_at(4_usize.pow(longest.ilog(4)));
         runs.push(run);
         items = rest;
     }
     runs
+}
+
+/// Rounds `length`, which must not be 0, up to a power of 4.
+pub(super) fn padded_length(length: usize) -> usize {
+    4_usize.pow((4 * length - 1).ilog(4))
 }
 
 /// Returns a statement and its arguments for each chunk of `ids`, with `(IDS)` replaced by
@@ -27,7 +33,7 @@ pub(super) fn runs<T>(mut items: &[T], most: usize) -> Vec<&[T]> {
 /// id.
 fn chunked(sql: &str, first: &[Bound], ids: &[impl AsRef<str>]) -> Vec<(String, Vec<Bound>)> {
     let statements = ids.chunks(CHUNK).map(|ids| {
-        let size = 4_usize.pow((4 * ids.len() - 1).ilog(4));
+        let size = padded_length(ids.len());
         let ids = (0..size).map(|at| ids[at.min(ids.len() - 1)].as_ref().into());
         let list = format!("(?{})", ",?".repeat(size - 1));
         (sql.replace("(IDS)", &list), first.iter().cloned().chain(ids).collect())
@@ -41,6 +47,8 @@ pub(super) fn array(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Bound {
 }
 
 impl Store {
+    /// Expands `IN (IDS)` in `sql`, and returns the statements to run with their arguments. The ids
+    /// follow the arguments `first`.
     fn statements(
         &self,
         sql: &str,

@@ -33,6 +33,7 @@ impl Store {
     pub async fn causes(&self, kind: &str, state: State, limit: usize) -> Result<Vec<Cause>> {
         let due = if state == State::Failed { "NULL" } else { "NOT NULL" };
         let mut causes = BTreeMap::new();
+        // The id below which the next query continues. A batch that isn't full leaves `None`.
         let mut last: Option<String> = None;
         for read in (0..limit).step_by(BATCH) {
             let sql = format!(
@@ -50,10 +51,14 @@ impl Store {
             for (id, context, errors) in rows {
                 let Some(note) = Note::read(errors).pop() else { continue };
                 let request_id = Context::read(&context.0).request_id;
-                causes
-                    .entry(outline(&note.error))
-                    .or_insert(Cause { jobs: 0, id, note, request_id })
-                    .jobs += 1;
+                // The newest job comes first, and represents its group.
+                let cause = causes.entry(outline(&note.error)).or_insert(Cause {
+                    jobs: 0,
+                    id,
+                    note,
+                    request_id,
+                });
+                cause.jobs += 1;
             }
             if last.is_none() {
                 break;
@@ -65,6 +70,7 @@ impl Store {
     }
 }
 
+/// Returns `error` without the words that contain a digit.
 fn outline(error: &str) -> String {
     let words =
         error.split_inclusive(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-');

@@ -5,10 +5,10 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use doudou_db::Result;
+use doudou_db::{Cells, Read, Result};
 
 use super::format::{self, READY};
-use super::{JOBS, NextDue, Note, Store, Text, lock, may_be_one_row, millis};
+use super::{Durability, JOBS, NextDue, Note, Store, Text, lock, may_be_one_row, millis};
 use crate::context::Context;
 
 /// The minimum interval between two scans for expired leases, in milliseconds. The time ranges of
@@ -26,7 +26,36 @@ const MOST_REFUSED: usize = 256;
 
 const LOST: &str = "the worker stopped or was out of reach until its lease expired";
 
-type Row = (String, Text, Text, i64, Option<Text>, Option<i64>, i64, i64);
+/// A job's row, as [`Store::claimed_columns`] selects it.
+struct Row {
+    id: String,
+    payload: Text,
+    context: Text,
+    attempts: i64,
+    errors: Option<Text>,
+    /// The token of the previous worker, if the job is taken over.
+    expired_lease: Option<i64>,
+    due_at: i64,
+    /// The database's time when the row was read.
+    now: i64,
+}
+
+impl Read for Row {
+    const WIDTH: usize = 8;
+
+    fn read(cells: &mut Cells<'_>) -> Result<Self> {
+        Ok(Self {
+            id: cells.read()?,
+            payload: cells.read()?,
+            context: cells.read()?,
+            attempts: cells.read()?,
+            errors: cells.read()?,
+            expired_lease: cells.read()?,
+            due_at: cells.read()?,
+            now: cells.read()?,
+        })
+    }
+}
 
 /// A worker's lease on a job: the token that it needs to write the result of its attempt.
 #[derive(Debug, Clone)]
@@ -69,18 +98,18 @@ pub(crate) struct Claimed {
 
 impl Claimed {
     fn new(row: Row, token: i64, safe_until: Instant) -> Self {
-        let (id, payload, context, attempts, errors, former, was_due_at, claimed_at) = row;
-        let context = Context::read(&context.0);
-        let safe_until = context.key.as_ref().map(|_| Arc::new(Mutex::new(safe_until)));
+        let context = Context::read(&row.context.0);
+        let safe_until =
+            if context.key.is_some() { Some(Arc::new(Mutex::new(safe_until))) } else { None };
         Self {
-            lease: Lease { id: id.into(), token, safe_until },
-            payload: payload.0.into(),
+            lease: Lease { id: row.id.into(), token, safe_until },
+            payload: row.payload.0.into(),
             context,
-            attempt: u32::try_from(attempts).unwrap_or(0).saturating_add(1),
-            notes: Note::read(errors),
-            is_taken_over: former.is_some(),
-            was_due_at,
-            claimed_at,
+            attempt: u32::try_from(row.attempts).unwrap_or(0).saturating_add(1),
+            notes: Note::read(row.errors),
+            is_taken_over: row.expired_lease.is_some(),
+            was_due_at: row.due_at,
+            claimed_at: row.now,
         }
     }
 
@@ -103,6 +132,21 @@ pub(crate) struct ClaimRequest {
     pub(crate) held: Vec<Arc<str>>,
 }
 
+/// The result of a claim.
+pub(crate) struct ClaimOutcome {
+    pub(crate) jobs: Vec<Claimed>,
+    /// Whether an immediate further claim may find more.
+    pub(crate) has_more: bool,
+}
+
+/// A job that a scan has found with an expired lease.
+struct ExpiredJob {
+    id: String,
+    /// Whether the job's previous attempt also lost its lease, so that it may be crashing its
+    /// workers.
+    is_suspect: bool,
+}
+
 /// A worker's scan positions for one job kind, which are kept from one claim to the next.
 #[derive(Default)]
 pub(crate) struct ClaimCursor {
@@ -110,9 +154,8 @@ pub(crate) struct ClaimCursor {
     /// For each priority, the `due_at` at which the last claim stopped. The next claim starts
     /// there, to skip the index entries of deleted jobs, which remain until a vacuum.
     reached: [i64; 3],
-    /// The ids of the jobs found with an expired lease, oldest last. The flag is set if the job's
-    /// previous attempt also lost its lease, so that it may be crashing its workers.
-    expired: Vec<(String, bool)>,
+    /// The jobs found with an expired lease, oldest last.
+    expired: Vec<ExpiredJob>,
     /// The `due_at` at which the next scan for expired leases starts. None is left before it, so a
     /// backlog of waiting jobs is scanned only once.
     scanned: i64,
@@ -133,78 +176,136 @@ impl ClaimCursor {
         self.outlook = outlook;
         self.reached = [0; 3];
     }
+
+    /// Updates the cursor for a new claim. Returns how many of the `wanted` jobs it may take.
+    fn begin_claim(&mut self, wanted: usize) -> usize {
+        let outlook = self.outlook;
+        if self.restarts_at <= outlook.now {
+            *self = Self { outlook, restarts_at: outlook.now + RESTART, ..Self::default() };
+        }
+        self.unwritable.retain(|_, until| *until > outlook.now);
+        if self.singles > 0 {
+            self.singles -= 1;
+            return 1;
+        }
+        wanted
+    }
+
+    /// Whether it is time to scan for expired leases.
+    fn is_scan_due(&self) -> bool {
+        let time_left = self.next_scan - self.outlook.now;
+        // More than `SCAN` is left only if the database's clock has gone back.
+        time_left <= 0 || time_left > SCAN
+    }
+
+    /// Records the result of a scan for expired leases, which has each job's `due_at`, id and
+    /// context. The jobs that this worker holds or can't write are left out.
+    fn record_scan(&mut self, mut rows: Vec<(i64, String, Text)>, held: &[Arc<str>]) {
+        rows.sort_by_key(|(due_at, ..)| std::cmp::Reverse(*due_at));
+        // The next scan must find these jobs again if no worker has taken them over.
+        if let Some((oldest_due_at, ..)) = rows.last() {
+            self.scanned = self.scanned.min(*oldest_due_at);
+        }
+
+        let held: HashSet<&str> = held.iter().map(|id| &**id).collect();
+        rows.retain(|(_, id, _)| !held.contains(&**id) && !self.unwritable.contains_key(id));
+        self.expired = rows
+            .into_iter()
+            .map(|(_, id, context)| {
+                let is_suspect = Context::read(&context.0).tally.lost_in_a_row > 0;
+                ExpiredJob { id, is_suspect }
+            })
+            .collect();
+    }
+
+    /// Removes up to `limit` of the oldest jobs from `expired`, and returns their ids. They include
+    /// at most one suspect, and none without `takes_suspect`.
+    fn take_expired(&mut self, limit: usize, mut takes_suspect: bool) -> Vec<String> {
+        let mut ids = Vec::new();
+        for at in (0..self.expired.len()).rev() {
+            if ids.len() == limit {
+                break;
+            }
+            if self.expired[at].is_suspect {
+                if !takes_suspect {
+                    continue;
+                }
+                takes_suspect = false;
+            }
+            ids.push(self.expired.remove(at).id);
+        }
+        ids
+    }
 }
 
 impl Store {
-    /// Claims due jobs of a kind for this worker. Also returns whether an immediate further claim
-    /// may find more.
+    /// Claims due jobs of a kind for this worker.
     pub(crate) async fn claim(
         &self,
         kind: &str,
-        search: &mut ClaimCursor,
-        demand: &ClaimRequest,
-    ) -> Result<(Vec<Claimed>, bool)> {
-        let outlook = search.outlook;
+        cursor: &mut ClaimCursor,
+        request: &ClaimRequest,
+    ) -> Result<ClaimOutcome> {
+        let outlook = cursor.outlook;
         if !outlook.is_due(outlook.claim()) {
-            return Ok((Vec::new(), false));
+            return Ok(ClaimOutcome { jobs: Vec::new(), has_more: false });
         }
-        if search.restarts_at <= outlook.now {
-            *search = ClaimCursor {
-                outlook,
-                restarts_at: outlook.now + RESTART,
-                ..ClaimCursor::default()
-            };
-        }
-        search.unwritable.retain(|_, until| *until > outlook.now);
-        let limit = if search.singles > 0 { 1 } else { demand.limit };
-        search.singles = search.singles.saturating_sub(1);
+        let limit = cursor.begin_claim(request.limit);
+
+        // The transaction only borrows these two, because they are needed again if it fails.
         let mut chosen = Vec::new();
-        let state = (&mut *search, &mut chosen);
+        let borrowed = (&mut *cursor, &mut chosen);
         let claim = self.transaction(|store| async move {
-            let (search, chosen) = state;
-            let safe_until = Instant::now() + demand.lease;
+            let (cursor, chosen) = borrowed;
+            let safe_until = Instant::now() + request.lease;
             // A claim may commit without waiting for the disk, unless concurrency keys are in use.
             // If a database crash undoes the claim, another worker can start the job while it still
             // runs here, which a key must prevent.
-            let may_be_lost = !outlook.has_lines;
-            store.tune(may_be_lost).await?;
-            let mut rows = store.lock_expired(kind, search, demand, limit).await?;
-            let has_skipped = search.reached != [0; 3];
-            store.lock_due(kind, search, limit, &mut rows).await?;
+            let durability =
+                if outlook.has_lines { Durability::Normal } else { Durability::MayBeLost };
+            store.tune(durability).await?;
+
+            let mut rows = store.lock_expired(kind, cursor, request, limit).await?;
+            let has_skipped = cursor.reached != [0; 3];
+            store.lock_due(kind, cursor, limit, &mut rows).await?;
             let has_more = rows.len() == limit || has_skipped;
             if !has_more {
-                search.scanned = 0;
+                cursor.scanned = 0;
             }
+
             let token = doudou_context::random().cast_signed();
             let mut jobs: Vec<_> =
                 rows.into_iter().map(|row| Claimed::new(row, token, safe_until)).collect();
-            if may_be_lost && jobs.iter().any(|job| job.context.key.is_some()) {
-                store.tune(false).await?;
+            // A job can have a key although no other job waits in a key's queue.
+            if durability == Durability::MayBeLost
+                && jobs.iter().any(|job| job.context.key.is_some())
+            {
+                store.tune(Durability::Normal).await?;
             }
             chosen.extend(jobs.iter().map(|job| Arc::clone(&job.lease.id)));
-            store.take(&mut jobs, token, demand.lease).await.map(|()| (jobs, has_more))
+            store.take(&mut jobs, token, request.lease).await?;
+            Ok(ClaimOutcome { jobs, has_more })
         });
-        let error = match claim.await {
+
+        match claim.await {
             // In a database cluster, a worker on another node has claimed one of these jobs first.
             // Scan again from the beginning.
-            Err(doudou_db::Error::Deadlock) => {
-                search.reached = [0; 3];
-                search.next_scan = outlook.now;
-                return Ok((Vec::new(), true));
+            Err(doudou_db::Error::Deadlock) => cursor.reached = [0; 3],
+            Err(error) if may_be_one_row(&error) && cursor.unwritable.len() < MOST_REFUSED => {
+                match &chosen[..] {
+                    [] => return Err(error),
+                    [id] => {
+                        tracing::warn!(id = &**id, "cannot claim a job; will retry later: {error}");
+                        cursor.unwritable.insert(id.to_string(), outlook.now + REFUSED);
+                    }
+                    _ => cursor.singles = chosen.len(),
+                }
             }
-            Err(error) if may_be_one_row(&error) && search.unwritable.len() < MOST_REFUSED => error,
             result => return result,
-        };
-        match &chosen[..] {
-            [] => return Err(error),
-            [id] => {
-                tracing::warn!(id = &**id, "cannot claim a job; will retry later: {error}");
-                search.unwritable.insert(id.to_string(), outlook.now + REFUSED);
-            }
-            _ => search.singles = chosen.len(),
         }
-        search.next_scan = outlook.now;
-        Ok((Vec::new(), true))
+        // The failed claim may have removed jobs from `expired`, so scan for them again.
+        cursor.next_scan = outlook.now;
+        Ok(ClaimOutcome { jobs: Vec::new(), has_more: true })
     }
 
     /// Returns the select list for a [`Row`], with the SQL expression `lease` in place of the lease
@@ -221,46 +322,34 @@ impl Store {
     async fn lock_expired(
         &self,
         kind: &str,
-        search: &mut ClaimCursor,
-        demand: &ClaimRequest,
+        cursor: &mut ClaimCursor,
+        request: &ClaimRequest,
         limit: usize,
     ) -> Result<Vec<Row>> {
         let is_expired =
             format!("{} AND lease IS NOT NULL AND due_at <= {}", format::is_ready(), self.now());
-        let now = search.outlook.now;
-        if (search.next_scan - now).abs() > SCAN || search.next_scan <= now {
-            search.next_scan = now + SCAN;
-            search.reached = [0; 3];
+        if cursor.is_scan_due() {
+            let now = cursor.outlook.now;
+            cursor.next_scan = now + SCAN;
+            cursor.reached = [0; 3];
             // Advance the scan position before the query. If the claim times out because the range
             // is too long, the next claim skips that range, instead of timing out again.
-            let from = std::mem::replace(&mut search.scanned, now - SCAN);
+            let from = std::mem::replace(&mut cursor.scanned, now - SCAN);
             let sql = format!(
                 "SELECT due_at, id, context FROM {} WHERE kind = ? AND {is_expired} AND due_at >= ?",
                 self.by(JOBS, "due")
             );
-            let mut rows: Vec<(i64, String, Text)> =
-                self.db.query(&sql, (kind, from)).await.inspect_err(|_| search.scanned = from)?;
-            rows.sort_by_key(|(due, ..)| std::cmp::Reverse(*due));
-            search.scanned =
-                rows.last().map_or(search.scanned, |(due, ..)| search.scanned.min(*due));
-            let held: HashSet<&str> = demand.held.iter().map(|id| &**id).collect();
-            rows.retain(|(_, id, _)| !held.contains(&**id) && !search.unwritable.contains_key(id));
-            let suspect =
-                |(_, id, text): (_, _, Text)| (id, Context::read(&text.0).tally.lost_in_a_row > 0);
-            search.expired = rows.into_iter().map(suspect).collect();
+            let rows: Vec<(i64, String, Text)> =
+                self.db.query(&sql, (kind, from)).await.inspect_err(|_| cursor.scanned = from)?;
+            cursor.record_scan(rows, &request.held);
         }
-        let mut takes_suspect = demand.takes_suspect;
-        let mut ids = Vec::new();
-        for at in (0..search.expired.len()).rev() {
-            if ids.len() < limit && (!search.expired[at].1 || std::mem::take(&mut takes_suspect)) {
-                ids.push(search.expired.remove(at).0);
-            }
-        }
+
+        let ids = cursor.take_expired(limit, request.takes_suspect);
         // Select by id only, so that the database uses the primary key. Whether the lease is still
         // expired is checked on the returned rows.
         let columns = self.claimed_columns(&format!("CASE WHEN {is_expired} THEN lease END"));
         let mut rows: Vec<Row> = self.lock_rows(JOBS, &columns, &ids).await?;
-        rows.retain(|(.., lease, _, _)| lease.is_some());
+        rows.retain(|row| row.expired_lease.is_some());
         Ok(rows)
     }
 
@@ -269,14 +358,14 @@ impl Store {
     async fn lock_due(
         &self,
         kind: &str,
-        search: &mut ClaimCursor,
+        cursor: &mut ClaimCursor,
         limit: usize,
         rows: &mut Vec<Row>,
     ) -> Result<()> {
         for (at, format) in READY.into_iter().enumerate() {
             let room = limit - rows.len();
-            let from = std::mem::take(&mut search.reached[at]);
-            if room == 0 || search.outlook.ready[at].is_none() {
+            let from = std::mem::take(&mut cursor.reached[at]);
+            if room == 0 || cursor.outlook.ready[at].is_none() {
                 continue;
             }
             let sql = format!(
@@ -285,15 +374,16 @@ impl Store {
                 self.due_rows(format),
                 self.dialect.skip_locked
             );
-            let most = (room + search.unwritable.len()) as i64;
-            let mut found: Vec<Row> = self.db.query(&sql, (kind, from, most)).await?;
-            found.retain(|(id, ..)| !search.unwritable.contains_key(id));
-            found.sort_by(|(id, .., due, _), (other, .., other_due, _)| {
-                (due, id).cmp(&(other_due, other))
-            });
-            found.truncate(room);
-            search.reached[at] = found.get(room - 1).map_or(0, |(.., due, _)| *due);
-            rows.append(&mut found);
+            // Ask for extra rows, because the unwritable jobs are dropped from the result.
+            let most = (room + cursor.unwritable.len()) as i64;
+            let mut due: Vec<Row> = self.db.query(&sql, (kind, from, most)).await?;
+            due.retain(|row| !cursor.unwritable.contains_key(&row.id));
+            due.sort_by(|one, other| (one.due_at, &one.id).cmp(&(other.due_at, &other.id)));
+            due.truncate(room);
+            // After a full batch, the next claim continues at its last job. Otherwise it starts
+            // from the beginning.
+            cursor.reached[at] = due.get(room - 1).map_or(0, |last| last.due_at);
+            rows.append(&mut due);
         }
         Ok(())
     }

@@ -23,7 +23,7 @@ use doudou_db::{Bound, Error, Result};
 use doudou_model::declared::names::EVENTS;
 
 use super::Store;
-use super::batch::CHUNK;
+use super::batch::{CHUNK, padded_length};
 use crate::signals::Signals;
 
 /// The `WHERE` clause, with order and limit, that selects a topic's first row at or after a given
@@ -104,6 +104,34 @@ pub(crate) enum NumberingOutcome {
     Lost,
 }
 
+/// The events between two positions, and the rows that show whether any are missing.
+#[derive(Default)]
+pub(crate) struct Page {
+    pub(crate) events: Vec<Event>,
+    /// The topic's first row at or after the start position.
+    pub(crate) start_row: Option<Event>,
+    /// The topic's first row at or after the end position.
+    pub(crate) end_row: Option<Event>,
+}
+
+/// The parts of the query for one page of events.
+struct PageQuery {
+    index: &'static str,
+    /// The SQL after `WHERE`.
+    rest: String,
+    arguments: Vec<Bound>,
+}
+
+/// The SQL for a list of event ids.
+struct IdList {
+    /// An expression for the position of `id` in the list, counted from 1.
+    rank: String,
+    /// The SQL that follows `id` in a test for membership.
+    is_listed: String,
+    /// The arguments, which each of the two expressions needs.
+    arguments: Vec<Bound>,
+}
+
 /// Access to the stored events of one topic, through a connection pool or inside a transaction.
 #[derive(Clone)]
 pub(crate) struct Log {
@@ -167,20 +195,23 @@ impl Log {
         Err(Error::Config(cure.to_owned()))
     }
 
-    /// Returns three things for a list of ids: an SQL expression for the position of `id` in the
-    /// list, counted from 1; the SQL that follows `id` in a test for membership; and the arguments,
-    /// which each of the two needs.
-    fn steps(&self, ids: &[i64]) -> (String, String, Vec<Bound>) {
+    fn id_list(&self, ids: &[i64]) -> IdList {
         if self.store.dialect.has_arrays {
-            let step = "array_position(?::bigint[], id)";
-            return (step.to_owned(), "= ANY(?)".to_owned(), vec![ids.to_vec().into()]);
+            return IdList {
+                rank: "array_position(?::bigint[], id)".to_owned(),
+                is_listed: "= ANY(?)".to_owned(),
+                arguments: vec![ids.to_vec().into()],
+            };
         }
         // Pad the list to a power of 4 by repeating the last id, so that few distinct statements
         // need to be prepared.
-        let size = 4_usize.pow((4 * ids.len() - 1).ilog(4));
-        let steps: String = (1..=size).map(|step| format!(" WHEN ? THEN {step}")).collect();
-        let listed = (0..size).map(|at| ids[at.min(ids.len() - 1)].into()).collect();
-        (format!("CASE id{steps} END"), format!("IN (?{})", ",?".repeat(size - 1)), listed)
+        let size = padded_length(ids.len());
+        let cases: String = (1..=size).map(|rank| format!(" WHEN ? THEN {rank}")).collect();
+        IdList {
+            rank: format!("CASE id{cases} END"),
+            is_listed: format!("IN (?{})", ",?".repeat(size - 1)),
+            arguments: (0..size).map(|at| ids[at.min(ids.len() - 1)].into()).collect(),
+        }
     }
 
     /// Gives the next sequence numbers to a batch of the oldest committed events that have none
@@ -198,22 +229,25 @@ impl Log {
         let Some(&(_, last)) = waiting.first() else { return Ok(NumberingOutcome::Idle) };
 
         let ids: Vec<_> = waiting.iter().map(|(id, _)| *id).collect();
-        let (step, list, listed) = self.steps(&ids);
+        let IdList { rank, is_listed, arguments: listed } = self.id_list(&ids);
         // `id - id` makes the sum a 64-bit integer. `coalesce` and `BETWEEN` make the planner use
         // the primary key. With only the list of ids, it would scan the table while that is small,
         // and keep the cached plan as the table grows.
         let mut sql = format!(
-            "UPDATE {} SET place = id - id + ? + {step}, placed_at = {now}, expires_at = {now} + ? \
-             WHERE id BETWEEN ? AND ? AND id {list} AND coalesce(place, 0) = 0",
+            "UPDATE {} SET place = id - id + ? + {rank}, placed_at = {now}, expires_at = {now} + ? \
+             WHERE id BETWEEN ? AND ? AND id {is_listed} AND coalesce(place, 0) = 0",
             store.by_id(EVENTS),
             now = store.now(),
         );
-        let middle = [*keep, ids[0], ids[ids.len() - 1]].map(Bound::from);
-        let mut arguments = [&[last.into()], &*listed, &middle, &listed].concat();
+        let keep_and_id_range = [*keep, ids[0], ids[ids.len() - 1]].map(Bound::from);
+        let mut arguments = [&[last.into()], &*listed, &keep_and_id_range, &listed].concat();
+
         // Take a lock and recheck the last sequence number, so that a process which loses the race
         // updates nothing. It would otherwise cause a duplicate key error in the server's log. This
         // is skipped on Citus, which rejects volatile functions here.
-        if let Some(try_lock) = store.dialect.try_lock.filter(|_| !store.db.is_distributed()) {
+        if let Some(try_lock) = store.dialect.try_lock
+            && !store.db.is_distributed()
+        {
             sql += &format!(" AND {try_lock} AND {} = ?", last_place(&table));
             arguments.extend([format!("{table} {topic}").into(), (*topic).into(), last.into()]);
         }
@@ -289,65 +323,73 @@ impl Log {
         let arguments = [self.topic.into(), position.place.into()];
         let mut events = self.select("place", position.place, &rest, arguments).await?;
         let has_more = events.len() == CHUNK;
-        let is_kept = position.is_kept_with(events.first());
+        if !position.is_kept_with(events.first()) {
+            return Ok(None);
+        }
         events.retain(|event| event.position.place > position.place);
-        Ok(is_kept.then_some((events, has_more)))
+        Ok(Some((events, has_more)))
     }
 
-    /// Returns up to `limit` events after `ends[0]` and up to `ends[1]`, optionally only those with
-    /// one of the key digests `lines`.
+    /// Returns up to `limit` events between `after` (excluded) and `until` (included), optionally
+    /// only those with one of the key digests `lines`.
     ///
     /// It also returns the first row at or after each of the two positions, so that the caller can
     /// detect missing events. A single statement reads all of this, from one snapshot.
     pub(crate) async fn between(
         &self,
         lines: Option<&[String]>,
-        ends: [Position; 2],
+        after: Position,
+        until: Position,
         limit: usize,
-    ) -> Result<(Vec<Event>, [Option<Event>; 2])> {
-        let (index, rest, of_page) = self.page(lines, ends, limit);
-        let page = self.query(index, &rest);
+    ) -> Result<Page> {
+        let page_query = self.page_query(lines, after, until, limit);
+        let page = self.query(page_query.index, &page_query.rest);
         let end = self.query("place", FIRST_FROM);
         let sql = format!(
             "SELECT 0, a.* FROM ({end}) a UNION ALL SELECT 1, b.* FROM ({end}) b \
              UNION ALL SELECT 2, c.* FROM ({page}) c"
         );
         let mut arguments: Vec<Bound> = Vec::new();
-        for position in ends {
+        for position in [after, until] {
             arguments.extend([i64::MAX.into(), self.topic.into(), position.place.into()]);
         }
         arguments.push(0_i64.into());
-        arguments.extend(of_page);
+        arguments.extend(page_query.arguments);
         let rows: Vec<(u32, _, _, _, _, _, _)> =
             self.store.db.query(&sql, arguments).await.map_err(explained)?;
-        let mut events = Vec::new();
-        let mut ends = [None, None];
-        for (part, place, mark, placed_at, line, payload, context) in rows {
+
+        let mut page = Page::default();
+        for (subquery, place, mark, placed_at, line, payload, context) in rows {
             let event = Event::of_row((place, mark, placed_at, line, payload, context));
-            match ends.get_mut(part as usize) {
-                Some(end) => *end = Some(event),
-                None => events.push(event),
+            match subquery {
+                0 => page.start_row = Some(event),
+                1 => page.end_row = Some(event),
+                _ => page.events.push(event),
             }
         }
-        events.sort_by_key(|event| event.position.place);
-        Ok((events, ends))
+        page.events.sort_by_key(|event| event.position.place);
+        Ok(page)
     }
 
-    /// Builds the query for one page of events. Returns the index to use, the SQL after `WHERE`,
-    /// and its arguments.
-    fn page(
+    /// Builds the query for one page of events.
+    fn page_query(
         &self,
         lines: Option<&[String]>,
-        [after, until]: [Position; 2],
+        after: Position,
+        until: Position,
         limit: usize,
-    ) -> (&'static str, String, Vec<Bound>) {
+    ) -> PageQuery {
         let range = format!("= ? AND place > ? AND place <= ? ORDER BY place LIMIT {limit}");
         let bounds = |first: &str| vec![first.into(), after.place.into(), until.place.into()];
-        let lines = match lines {
-            None => return ("place", format!("topic {range}"), bounds(self.topic)),
-            Some([line]) => return ("line", format!("line {range}"), bounds(line)),
-            Some(lines) => lines,
+        let Some(lines) = lines else {
+            let rest = format!("topic {range}");
+            return PageQuery { index: "place", rest, arguments: bounds(self.topic) };
         };
+        if let [line] = lines {
+            let rest = format!("line {range}");
+            return PageQuery { index: "line", rest, arguments: bounds(line) };
+        }
+
         // Query each key digest (`line`) separately and merge the results, because `line IN (…)`
         // would sort all later events for every page. The list is padded to a power of 2 with a
         // value that matches nothing, so that few statements need to be prepared.
@@ -364,24 +406,28 @@ impl Log {
         };
         let padded = (0..count).flat_map(|at| bounds(lines.get(at).map_or("-", String::as_str)));
         let arguments = [self.topic.into()].into_iter().chain(padded).collect();
-        ("place", format!("topic = ? AND place {places} ORDER BY place"), arguments)
+        let rest = format!("topic = ? AND place {places} ORDER BY place");
+        PageQuery { index: "place", rest, arguments }
     }
 
     /// Returns the position from which to read the remaining events that were numbered at `time` or
     /// later. Also returns whether some events from that period have already expired.
     pub(crate) async fn position_at(&self, time: i64) -> Result<(Position, bool)> {
-        let first = self.first_from(1).await?.filter(|first| !first.is_first_ever());
-        let has_lost_some = first.as_ref().is_some_and(|expired| expired.placed_at >= time);
-        let mut found = first.map(|event| event.position).unwrap_or_default();
-        let mut end = self.head().await?.place;
-        while found.place < end {
-            let middle = found.place + (end - found.place + 1) / 2;
+        // Once events have expired, the topic's first row is the last of them.
+        let last_expired = self.first_from(1).await?.filter(|first| !first.is_first_ever());
+        let has_lost_some = last_expired.as_ref().is_some_and(|event| event.placed_at >= time);
+
+        // Do a binary search for the last event that was numbered before `time`.
+        let mut low = last_expired.map(|event| event.position).unwrap_or_default();
+        let mut high = self.head().await?.place;
+        while low.place < high {
+            let middle = low.place + (high - low.place + 1) / 2;
             match self.first_from(middle).await? {
-                Some(event) if event.placed_at < time => found = event.position,
-                _ => end = middle - 1,
+                Some(event) if event.placed_at < time => low = event.position,
+                _ => high = middle - 1,
             }
         }
-        Ok((found, has_lost_some))
+        Ok((low, has_lost_some))
     }
 }
 
@@ -410,6 +456,7 @@ impl Store {
         Ok(())
     }
 
+    /// Deletes a topic's expired events, except the last one, whose content it erases.
     async fn expire_topic(&self, topic: &str) -> Result<()> {
         let sql = format!(
             "SELECT id, expires_at - {}, line FROM {} WHERE topic = ? AND place > 0 \
@@ -419,10 +466,14 @@ impl Store {
         );
         loop {
             let mut rows: Vec<(i64, i64, String)> = self.db.query(&sql, (topic,)).await?;
-            rows.truncate(rows.iter().take_while(|(_, time_left, _)| *time_left <= 0).count());
-            let Some((last, ..)) = rows.pop().filter(|(.., line)| !line.is_empty()) else {
+            let expired = rows.iter().take_while(|(_, time_left, _)| *time_left <= 0).count();
+            rows.truncate(expired);
+            let Some((last, _, line)) = rows.pop() else { return Ok(()) };
+            // An empty `line` shows that this row has already been handled.
+            if line.is_empty() {
                 return Ok(());
-            };
+            }
+
             // Delete the earlier rows before erasing the content of the last expired one. In the
             // other order, a reader could find its position intact, and then read the erased row as
             // an event.

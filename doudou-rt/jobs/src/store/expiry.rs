@@ -6,7 +6,7 @@ use doudou_db::__private::in_background;
 use doudou_db::{Bound, Result};
 
 use super::format::ENDED;
-use super::{JOBS, Store, lock};
+use super::{Durability, JOBS, Store, lock};
 
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);
 const BATCH: usize = 1024;
@@ -51,12 +51,15 @@ impl Store {
         self.delete_some(JOBS, &self.due_rows(ENDED), &[kind.into()]).await
     }
 
+    /// Deletes a batch of the rows that `rows`, the SQL after `FROM`, selects. Returns whether more
+    /// may be left.
     async fn delete_some(&self, table: &str, rows: &str, arguments: &[Bound]) -> Result<bool> {
         self.repeated(|store| async move {
-            store.tune(true).await?;
+            store.tune(Durability::MayBeLost).await?;
             let sql = format!("SELECT id FROM {rows} LIMIT {BATCH}{}", store.dialect.skip_locked);
             let ids: Vec<String> = store.db.query(&sql, arguments.to_vec()).await?;
-            store.delete_rows(table, &ids).await.map(|_| ids.len() == BATCH)
+            store.delete_rows(table, &ids).await?;
+            Ok(ids.len() == BATCH)
         })
         .await
     }

@@ -14,7 +14,12 @@ pub(super) fn new_id() -> String {
     let now = since_1970(SystemTime::now()).cast_unsigned() << 12;
     LAST.fetch_max(now, Ordering::Relaxed);
     let stamp = LAST.fetch_add(1, Ordering::Relaxed);
-    let high = stamp >> 12 << 16 | 0x7000 | stamp & 0xfff;
+
+    let millis = stamp >> 12;
+    let counter = stamp & 0xfff;
+    // 48 bits of time, 4 bits for the version, and the counter.
+    let high = (millis << 16) | 0x7000 | counter;
+    // The variant `10`, and 62 random bits.
     let low = 1 << 63 | random() >> 2;
     uuid::Uuid::from_u64_pair(high, low).to_string()
 }

@@ -115,6 +115,7 @@ impl Store {
         let mut sorted: Vec<_> = jobs.iter().collect();
         sorted.sort_by_key(|job| (&job.unique, &job.kind));
         let (plain, unique) = sorted.split_at(sorted.partition_point(|job| job.unique.is_none()));
+
         for jobs in plain.chunk_by(|one, next| one.kind == next.kind).collect::<Vec<_>>() {
             let largest = jobs.iter().map(|job| job.payload.len()).fold(1, usize::max);
             for jobs in runs(jobs, CHUNK.min(LARGEST_BATCH / largest)) {
@@ -127,6 +128,7 @@ impl Store {
                 duplicates.insert(job.id.clone());
             }
         }
+
         if jobs.iter().any(|job| job.format() == JOINING) {
             self.require_turns().await?;
         }
@@ -135,7 +137,8 @@ impl Store {
             .filter(|job| job.format() == IN_LINE && !duplicates.contains(&job.id))
             .map(|job| Turn::new(&job.kind, &job.id, &job.context))
             .collect();
-        self.line_up(turns).await.map(|()| duplicates)
+        self.line_up(turns).await?;
+        Ok(duplicates)
     }
 
     /// Inserts a job with a unique key. Returns `false` if it is a duplicate.
@@ -157,7 +160,7 @@ impl Store {
         }
     }
 
-    /// Inserts jobs of one kind with one statement.
+    /// Inserts jobs of one kind with one statement, which begins with `insert` and ends with `end`.
     async fn insert_rows(&self, jobs: &[&NewJob], (insert, end): (&str, &str)) -> Result<u64> {
         let row = format!("(?, ?, ?, ?, ?, ?, {0}, {0} * ? + ?, 0)", self.now());
         let rows = vec![row; jobs.len()].join(", ");
@@ -198,7 +201,10 @@ impl Store {
     ) -> impl FnOnce() + Clone + Send + use<> {
         let signals = Arc::clone(self.signals());
         let kind = Arc::<str>::from(kind);
-        let notify = self.dialect.notify.filter(|_| delay <= 0).map(|sql| (self.db.pool(), sql));
+        let notify = match self.dialect.notify {
+            Some(sql) if delay <= 0 => Some((self.db.pool(), sql)),
+            _ => None,
+        };
         move || {
             signals.wake(Arc::clone(&kind), duration(delay));
             if let Some((db, sql)) = notify {

@@ -12,7 +12,7 @@ use doudou_db::{Bound, Result};
 
 use super::format::{IN_LINE, JOINING};
 use super::turns::{BATCH, Turn};
-use super::{JOBS, Store, Text, may_be_one_row};
+use super::{Durability, JOBS, Store, Text, may_be_one_row};
 use crate::context::{Context, ascii_json};
 
 /// The number of jobs that one key must have in a full batch to count as a hot key.
@@ -26,11 +26,14 @@ const SCAN_RETRY_DELAY: Duration = Duration::from_mins(5);
 /// Returns the hot keys of a batch, which are those with at least `FLOOD` jobs in a full batch.
 /// Each is returned as the JSON fragment that appears in the column `context`.
 fn floods_in(jobs: &[(String, Context)]) -> Vec<String> {
+    if jobs.len() != BATCH {
+        return Vec::new();
+    }
     let mut counts = BTreeMap::<_, usize>::new();
     for (_, context) in jobs {
         *counts.entry(&context.key).or_default() += 1;
     }
-    counts.retain(|_, count| jobs.len() == BATCH && *count >= FLOOD);
+    counts.retain(|_, count| *count >= FLOOD);
     counts.keys().map(|key| format!("\"key\":{}", ascii_json(key))).collect()
 }
 
@@ -42,14 +45,14 @@ impl Store {
         kind: &str,
         next_search: &mut Option<Instant>,
     ) -> Result<bool> {
-        let Some(mut found) = self.join_first(kind, &[]).await? else { return Ok(false) };
+        let Some(mut new_floods) = self.join_first(kind, &[]).await? else { return Ok(false) };
         let start = Instant::now();
         if next_search.is_none_or(|time| time <= start) {
             *next_search = Some(start + SCAN_RETRY_DELAY);
             let mut floods = Vec::new();
-            while !found.is_empty() && floods.len() < MOST_FLOODS {
-                floods.append(&mut found);
-                found = self.join_first(kind, &floods).await?.unwrap_or_default();
+            while !new_floods.is_empty() && floods.len() < MOST_FLOODS {
+                floods.append(&mut new_floods);
+                new_floods = self.join_first(kind, &floods).await?.unwrap_or_default();
             }
             // Pause for twice as long as this scan took, so that such scans use at most a third of
             // the time.
@@ -64,12 +67,14 @@ impl Store {
         // Test for the key's text with `replace`, which, unlike `LIKE`, matches exactly on every
         // database.
         let others = &" AND replace(context, ?, '') = context".repeat(floods.len());
+        // The keys of which no job could be moved. Their later jobs must not overtake.
         let mut blocked = HashSet::new();
+        // The `due_at` and the id of the last job that was read.
         let mut after = (-1, String::new());
         loop {
             let (due, id) = &after;
             let read = |store: Self| async move {
-                store.tune(true).await?;
+                store.tune(Durability::MayBeLost).await?;
                 let sql = format!(
                     "SELECT due_at, id, context FROM {} AND due_at >= ? AND (due_at > ? OR id > ?)\
                      {others} ORDER BY due_at, id LIMIT {BATCH}",
@@ -83,6 +88,7 @@ impl Store {
             let rows = self.transaction(read).await?;
             let Some((due, id, _)) = rows.last() else { return Ok(None) };
             after = (*due, id.clone());
+
             let mut jobs: Vec<_> =
                 rows.into_iter().map(|(_, id, text)| (id, Context::read(&text.0))).collect();
             jobs.retain(|(_, context)| !blocked.contains(&context.key));
@@ -90,6 +96,7 @@ impl Store {
             match self.join(kind, &jobs).await {
                 Err(error) if may_be_one_row(&error) => {
                     tracing::warn!(kind, "cannot add a job to the queue of its key: {error}");
+                    // Move each key's jobs separately, so that a bad row blocks only its own key.
                     jobs.sort_by(|(_, one), (_, other)| one.key.cmp(&other.key));
                     for line in jobs
                         .chunk_by(|(_, one), (_, other)| one.key == other.key)
@@ -107,13 +114,15 @@ impl Store {
         }
     }
 
+    /// Moves `jobs` into their keys' queues in one transaction. Returns whether any was moved.
     async fn join(&self, kind: &str, jobs: &[(String, Context)]) -> Result<bool> {
         self.repeated(|store| async move {
-            store.tune(false).await?;
+            store.tune(Durability::Normal).await?;
             let ids: Vec<&str> = jobs.iter().map(|(id, _)| &**id).collect();
             let columns = "id, CASE WHEN due_at IS NULL THEN 0 ELSE format END";
             let locked: HashSet<(String, i64)> =
                 store.lock_rows(JOBS, columns, &ids).await?.into_iter().collect();
+
             let mut blocked = HashSet::new();
             let mut turns = Vec::new();
             for (id, context) in jobs {
@@ -126,9 +135,11 @@ impl Store {
                     turns.push(turn);
                 }
             }
+
             let ids: Vec<&str> = turns.iter().map(|turn| &*turn.job).collect();
             let joined = store.update_rows(JOBS, &format!("format = {IN_LINE}"), &[], &ids).await?;
-            store.line_up(turns).await.map(|()| joined > 0)
+            store.line_up(turns).await?;
+            Ok(joined > 0)
         })
         .await
     }

@@ -91,7 +91,7 @@ use crate::signals::Signals;
 
 pub use self::actions::{Action, Filter};
 pub use self::causes::Cause;
-pub(crate) use self::claims::{ClaimCursor, ClaimRequest, Claimed, Lease};
+pub(crate) use self::claims::{ClaimCursor, ClaimOutcome, ClaimRequest, Claimed, Lease};
 pub(crate) use self::insert::{Due, NewJob};
 pub(crate) use self::outlook::NextDue;
 pub(crate) use self::results::{Change, Record};
@@ -161,7 +161,8 @@ impl Note {
     /// `errors`.
     pub(crate) fn append(self, notes: &mut Vec<Self>) -> String {
         notes.push(self);
-        notes.drain(1..1 + notes.len().saturating_sub(Self::KEPT));
+        let excess = notes.len().saturating_sub(Self::KEPT);
+        notes.drain(1..1 + excess);
         crate::context::ascii_json(notes)
     }
 
@@ -182,6 +183,15 @@ impl Value for Text {
     fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
         Ok(Self(cell.text().unwrap_or_default().to_owned()))
     }
+}
+
+/// Whether a worker's transaction must survive a crash of the database server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Durability {
+    /// The server's default applies.
+    Normal,
+    /// The commit need not wait for the disk, so a crash can undo it.
+    MayBeLost,
 }
 
 /// The state shared by all `Store` values that use the same connection pool.
@@ -256,8 +266,10 @@ impl Store {
     /// Returns a `FORCE INDEX` hint for the table's index whose name ends in `suffix`, or for its
     /// primary key if `suffix` is `None`. It is empty on databases that need no hints.
     fn hint(&self, table: &str, suffix: Option<&str>) -> String {
+        if !self.dialect.forces_indexes {
+            return String::new();
+        }
         match suffix {
-            _ if !self.dialect.forces_indexes => String::new(),
             Some(suffix) => format!(" FORCE INDEX ({})", self.table(&format!("{table}_{suffix}"))),
             None => " FORCE INDEX (PRIMARY)".to_owned(),
         }
@@ -353,9 +365,9 @@ impl Store {
         if self.dialect.has_one_writer { 1 } else { self.db.background_share() as usize }
     }
 
-    /// Applies the worker's session settings to the current transaction. With `may_be_lost`, its
-    /// commit doesn't wait for the disk, so a crash of the database server can undo it.
-    async fn tune(&self, may_be_lost: bool) -> Result<()> {
+    /// Applies the worker's session settings to the current transaction.
+    async fn tune(&self, durability: Durability) -> Result<()> {
+        let may_be_lost = durability == Durability::MayBeLost;
         match self.dialect.tune {
             Some(sql) => self.db.execute(sql, (may_be_lost,)).await.map(drop),
             None => Ok(()),
@@ -388,6 +400,7 @@ impl Store {
         E: From<doudou_db::Error>,
     {
         let settings = Transaction::new().isolation(Isolation::ReadCommitted);
+        // `transaction_with` takes an `FnMut`, but without retries it calls that only once.
         let mut work = Some(work);
         let once = move |db| work.take().expect("it has no retries")(Self { db, ..self.clone() });
         self.db.transaction_with(settings, once).await

@@ -8,6 +8,10 @@ use crate::cron::Rule;
 
 type Time = Option<i64>;
 
+/// The columns that a poll reads for one job kind. The first is the kind's index, and
+/// [`NextDue::from_row`] names the others.
+type Row = (i64, i64, Time, Time, Time, Time, Time, Time, Time, Time, i64);
+
 /// The result of a poll for one job kind: the earliest `due_at` of each type of row.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct NextDue {
@@ -15,6 +19,7 @@ pub(crate) struct NextDue {
     /// The earliest `due_at` of the claimable jobs of high, normal and low priority. All are `None`
     /// while the kind is paused.
     pub(super) ready: [Time; 3],
+    /// Whether a job waits in the queue of its concurrency key.
     pub(crate) has_lines: bool,
     pub(crate) joining: Time,
     pub(crate) schedule: Time,
@@ -25,6 +30,19 @@ pub(crate) struct NextDue {
 }
 
 impl NextDue {
+    fn from_row(row: Row) -> Self {
+        let (_, now, high, normal, low, in_line, joining, schedule, ended, pause, rules) = row;
+        Self {
+            now,
+            ready: if pause.is_some() { [None; 3] } else { [high, normal, low] },
+            has_lines: in_line.is_some(),
+            joining,
+            schedule,
+            ended,
+            has_other_rule: rules > 0,
+        }
+    }
+
     pub(crate) fn is_due(&self, time: Time) -> bool {
         time.is_some_and(|time| time <= self.now)
     }
@@ -52,7 +70,6 @@ impl Store {
     /// Polls for the next due times of each job kind. `kinds` has each kind's name and, if it
     /// declares a cron schedule, that schedule's rule.
     pub(crate) async fn peek(&self, kinds: &[(&str, Option<&Rule>)]) -> Result<Vec<NextDue>> {
-        type Row = (i64, i64, Time, Time, Time, Time, Time, Time, Time, Time, i64);
         if kinds.is_empty() {
             return Ok(Vec::new());
         }
@@ -81,14 +98,10 @@ impl Store {
             }
             queries.push(sql);
         }
+
         let mut rows: Vec<Row> = self.db.query(&queries.join(" UNION ALL "), arguments).await?;
+        // `UNION ALL` guarantees no order, so restore that of `kinds`.
         rows.sort_unstable();
-        let outlook = |row: Row| {
-            let (_, now, high, normal, low, in_line, joining, schedule, ended, pause, rules) = row;
-            let ready = if pause.is_some() { [None; 3] } else { [high, normal, low] };
-            let has_lines = in_line.is_some();
-            NextDue { now, ready, has_lines, joining, schedule, ended, has_other_rule: rules > 0 }
-        };
-        Ok(rows.into_iter().map(outlook).collect())
+        Ok(rows.into_iter().map(NextDue::from_row).collect())
     }
 }

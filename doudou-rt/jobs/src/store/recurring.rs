@@ -7,7 +7,7 @@
 use doudou_db::Result;
 
 use super::format::SCHEDULE;
-use super::{Due, FOREVER, JOBS, NewJob, Store, Text, digest, may_be_one_row};
+use super::{Due, Durability, FOREVER, JOBS, NewJob, Store, Text, digest, may_be_one_row};
 use crate::context::{Context, Recurrence};
 use crate::cron::Missed;
 
@@ -59,12 +59,14 @@ impl Store {
             if context.key.is_some() {
                 store.require_turns().await?;
             }
+
             if let Some(name) = former_name {
                 let id = id_of(kind, name);
                 let (payload, mut former, now) = store.lock_schedule(&id, kind).await?;
                 store.store_ticks(kind, &payload, &mut former, now).await?;
                 store.delete_rows(JOBS, &[id]).await?;
             }
+
             let id = id_of(kind, &new.name);
             let (former_payload, mut former, now) = store.lock_schedule(&id, kind).await?;
             new.rule.warn(kind, now);
@@ -74,6 +76,7 @@ impl Store {
                 new.stored_until = former.stored_until.max(now);
                 new.latest = former.latest;
             }
+
             context.schedule = Some(Box::new(new));
             store.update_rows(JOBS, "payload = ?", &[payload.into()], &[&id]).await?;
             store.await_tick(&id, &context, now).await
@@ -86,7 +89,9 @@ impl Store {
         self.atomically(|store| async move {
             let id = id_of(kind, name);
             let (_, context, _) = store.lock_schedule(&id, kind).await?;
-            store.delete_rows(JOBS, &[id]).await.map(|_| context.schedule.is_some())
+            store.delete_rows(JOBS, &[id]).await?;
+            // If the schedule didn't exist, the row was the placeholder of `lock_schedule`.
+            Ok(context.schedule.is_some())
         })
         .await
     }
@@ -96,6 +101,8 @@ impl Store {
     pub(crate) async fn tick_stored(&self, kind: &str) -> Result<bool> {
         let mut result = self.tick_some(kind, 0, BATCH).await;
         if result.as_ref().is_err_and(may_be_one_row) {
+            // Process the schedules one by one, so that a bad row doesn't block the others. Go
+            // backwards, because a processed schedule is no longer due, which shifts later offsets.
             for skipped in (0..BATCH).rev() {
                 if matches!(self.tick_some(kind, skipped, 1).await, Ok(true)) {
                     result = Ok(true);
@@ -105,9 +112,11 @@ impl Store {
         result
     }
 
+    /// Processes up to `limit` due schedules after the first `skipped`, in one transaction. Returns
+    /// whether there were any.
     async fn tick_some(&self, kind: &str, skipped: usize, limit: usize) -> Result<bool> {
         self.repeated(|store| async move {
-            store.tune(false).await?;
+            store.tune(Durability::Normal).await?;
             let sql = format!(
                 "SELECT id, payload, context, {} FROM {} ORDER BY due_at LIMIT ? OFFSET ?{}",
                 store.now(),
@@ -125,7 +134,7 @@ impl Store {
                     // The schedule is blocked, because its last job hasn't started. Check again
                     // after a tenth of the time that it has been blocked, but between 1 second and
                     // 10 minutes.
-                    let since = context.schedule.map_or(*now, |own| own.stored_until);
+                    let since = context.schedule.map_or(*now, |schedule| schedule.stored_until);
                     let next = now + ((now - since) / 10).clamp(1000, 600_000);
                     store.update_rows(JOBS, "due_at = ?", &[next.into()], &[id]).await?;
                 }
@@ -146,14 +155,19 @@ impl Store {
         };
         let row: Option<(i64, Text)> =
             self.lock_rows(JOBS, "attempts, context", &[id]).await?.pop();
-        match row.map(|(attempts, context)| (attempts, Context::read(&context.0))) {
-            Some((0, Context { failures: 0, has_snoozed: false, .. })) => {
-                Ok(*missed == Missed::Last && self.cancel(id).await?)
-            }
-            _ => Ok(true),
+        let Some((attempts, job_context)) = row else { return Ok(true) };
+
+        // `attempts` alone isn't enough: a snooze doesn't count, and a retry by hand resets it.
+        let job_context = Context::read(&job_context.0);
+        let has_started = attempts != 0 || job_context.failures > 0 || job_context.has_snoozed;
+        if has_started {
+            return Ok(true);
         }
+        Ok(*missed == Missed::Last && self.cancel(id).await?)
     }
 
+    /// Enqueues a job for each due tick of the schedule in `context`, and records the progress in
+    /// `context`. Does nothing if that has no schedule which this version can parse.
     async fn store_ticks(
         &self,
         kind: &str,

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use doudou_db::{Bound, Result};
 
 use super::format::{ENDED, JOINING};
-use super::{Due, JOBS, Lease, NewJob, Store, lock, may_be_one_row, millis};
+use super::{Due, Durability, JOBS, Lease, NewJob, Store, lock, may_be_one_row, millis};
 use crate::context::Context;
 
 /// An update of a claimed job, which takes effect only while the worker still holds its lease.
@@ -68,7 +68,7 @@ impl Store {
         changes: &[(Lease, Change)],
         lease: Duration,
     ) -> Result<HashSet<String>> {
-        let mut left = HashSet::new();
+        let mut unwritten = HashSet::new();
         let mut parts = vec![changes];
         while let Some(part) = parts.pop() {
             let safe_until = Instant::now() + lease;
@@ -78,13 +78,14 @@ impl Store {
                     for time in renewed.iter().filter_map(|lease| lease.safe_until.as_ref()) {
                         *lock(time) = safe_until;
                     }
-                    left.extend(locked);
+                    unwritten.extend(locked);
                 }
                 Err(error) if part.is_empty() || !may_be_one_row(&error) => return Err(error),
                 Err(error) if part.len() == 1 => {
-                    let id = &*part[0].0.id;
+                    let (bad_lease, _) = &part[0];
+                    let id = &*bad_lease.id;
                     tracing::warn!(id, "cannot update a job's row; will retry: {error}");
-                    left.insert(id.to_owned());
+                    unwritten.insert(id.to_owned());
                 }
                 Err(_) => {
                     // Before splitting the batch to find the bad row, run an update that matches no
@@ -94,7 +95,7 @@ impl Store {
                 }
             }
         }
-        Ok(left)
+        Ok(unwritten)
     }
 
     /// Applies the changes to those jobs whose rows can be locked without waiting. Returns the
@@ -102,17 +103,24 @@ impl Store {
     async fn write_unlocked<'a>(
         &self,
         changes: &'a [(Lease, Change)],
-        time: Duration,
+        lease_time: Duration,
     ) -> Result<(Vec<&'a Lease>, Vec<String>)> {
-        self.tune(false).await?;
+        self.tune(Durability::Normal).await?;
+
         let mut ids: Vec<&str> = changes.iter().map(|(lease, _)| &*lease.id).collect();
         let columns = "id, lease, format, length(unique_key)";
         let rows: Vec<(String, Option<i64>, i64, Option<i64>)> =
             self.lock_rows(JOBS, columns, &ids).await?;
-        let unique = rows.iter().filter_map(|(id, .., key)| key.map(|_| id.clone())).collect();
-        let pinned = self.pinned(unique).await?;
+        let with_unique_key = rows
+            .iter()
+            .filter(|(.., key_length)| key_length.is_some())
+            .map(|(id, ..)| id.clone())
+            .collect();
+        let pinned = self.pinned(with_unique_key).await?;
         let rows: HashMap<_, _> =
             rows.into_iter().map(|(id, token, format, _)| (id, (token, format))).collect();
+
+        // A row that wasn't returned is deleted or locked. A read without locks finds the latter.
         ids.retain(|id| !rows.contains_key(*id));
         let sql = format!("SELECT id FROM {} WHERE id IN (IDS)", self.by_id(JOBS));
         let mut locked: Vec<String> = self.query_on(&sql, &ids).await?;
@@ -123,13 +131,18 @@ impl Store {
         for (lease, change) in changes {
             let id = &*lease.id;
             let Some(&(token, format)) = rows.get(id) else { continue };
+            let has_lost_lease = token != Some(lease.token);
+            if has_lost_lease {
+                continue;
+            }
             match change {
-                _ if token != Some(lease.token) => {}
                 Change::Renew => renewed.push(lease),
                 // The job was cancelled while it ran, so delete it whatever the attempt's result
                 // is.
                 _ if format == ENDED => completed.entry(None).or_default().push(id),
                 Change::Release => released.push(id),
+                // The result may have to release the job's unique key, which another transaction
+                // has locked. Keep the lease, and write the result later.
                 _ if pinned.iter().any(|other| other == id) => {
                     renewed.push(lease);
                     locked.push(id.to_owned());
@@ -138,6 +151,7 @@ impl Store {
                 Change::Record(record) => Box::pin(self.record(id, record)).await?,
             }
         }
+
         for (keep, ids) in completed {
             self.execute_on(&format!("{} id IN (IDS)", self.completion(keep)), &[], &ids).await?;
         }
@@ -148,12 +162,13 @@ impl Store {
         let jobs = self.by_id(JOBS);
         let renew =
             format!("UPDATE {jobs} SET due_at = {now} + ? WHERE id IN (IDS) AND lease IS NOT NULL");
-        self.execute_on(&renew, &[millis(time).into()], &ids).await?;
+        self.execute_on(&renew, &[millis(lease_time).into()], &ids).await?;
         let release = format!("lease = NULL, due_at = {now}, attempts = attempts - 1");
         self.update_rows(JOBS, &release, &[], &released).await?;
         Ok((renewed, locked))
     }
 
+    /// Writes the result of a failed or snoozed attempt, and ends the job's lease.
     async fn record(
         &self,
         id: &str,
@@ -162,13 +177,14 @@ impl Store {
         let mut arguments: Vec<Bound> = vec![context.write().into()];
         arguments.extend(errors.as_ref().map(Into::into));
         arguments.extend(next.iter().flat_map(|due| due.arguments()));
-        let count = if errors.is_some() { "errors = ?" } else { "attempts = attempts - 1" };
+        let outcome = if errors.is_some() { "errors = ?" } else { "attempts = attempts - 1" };
         let due = match (next, &context.key) {
             (Some(_), _) => format!("{} * ? + ?", self.now()),
             (None, None) => "NULL, unique_key = NULL".to_owned(),
+            // A failed job with a key must enter that key's queue again if it is retried by hand.
             (None, Some(_)) => format!("NULL, unique_key = NULL, format = {JOINING}"),
         };
-        let set = format!("lease = NULL, context = ?, {count}, due_at = {due}");
+        let set = format!("lease = NULL, context = ?, {outcome}, due_at = {due}");
         self.update_rows(JOBS, &set, &arguments, &[id]).await?;
         self.insert(hook.as_slice()).await.map(drop)
     }

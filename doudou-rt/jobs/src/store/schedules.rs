@@ -19,7 +19,7 @@
 use doudou_db::Result;
 
 use super::format::NORMAL;
-use super::{Due, JOBS, NewJob, SCHEDULES, Store, digest};
+use super::{Due, Durability, JOBS, NewJob, SCHEDULES, Store, digest};
 use crate::context::Context;
 use crate::cron::{Missed, Rule, Ticks};
 
@@ -64,11 +64,13 @@ impl Store {
         &self,
         kind: &str,
         seen: &Progress,
-        (rule, until): (&Rule, i64),
-        (ticks, missed): (&[i64], Missed),
+        rule: &Rule,
+        until: i64,
+        ticks: &[i64],
+        missed: Missed,
     ) -> Result<bool> {
         self.repeated(|store| async move {
-            store.tune(false).await?;
+            store.tune(Durability::Normal).await?;
             let table = store.table(SCHEDULES);
             let sql = format!(
                 "SELECT 1 FROM {table} WHERE kind = ? AND cron = ? AND zone = ? AND stored_until = ?{}",
@@ -86,7 +88,8 @@ impl Store {
             let job =
                 |tick: &i64| NewJob::of(kind, "{}".into(), Context::of_tick(*tick), Due::At(*tick));
             let jobs: Vec<_> = ticks.iter().map(job).collect();
-            store.insert(&jobs).await.map(|_| true)
+            store.insert(&jobs).await?;
+            Ok(true)
         })
         .await
     }
@@ -101,8 +104,10 @@ impl Store {
             self.dialect.skip_locked
         );
         let mut rows: Vec<(String, String, i64)> = self.db.query(&sql, (kind,)).await?;
+        // `LIKE` also matches other jobs, such as those of schedules created at run time.
         rows.retain(|(_, context, due)| *context == Context::of_tick(*due).write());
-        rows.truncate((rows.len() + new).saturating_sub(missed.most()));
+        let excess = (rows.len() + new).saturating_sub(missed.most());
+        rows.truncate(excess);
         if missed == Missed::All && !rows.is_empty() {
             tracing::warn!(kind, "{} ticks are waiting, so the oldest is dropped", missed.most());
         }
@@ -116,7 +121,8 @@ impl Store {
         self.put(&format!("current {}", digest(&[kind])), rule).await
     }
 
-    /// Records the kinds that are declared together with a scheduled one.
+    /// Records the kinds that are declared together with a scheduled one. The row has their digests
+    /// in the column `cron`, and the scheduled kind in `zone`.
     pub(crate) async fn record_siblings(&self, kind: &str, siblings: &[&str]) -> Result<()> {
         let digests: Vec<_> = siblings.iter().map(|&sibling| digest(&[sibling])).collect();
         let row = Rule { cron: digests.join(" "), zone: kind.to_owned() };
@@ -130,7 +136,7 @@ impl Store {
         let mut rows: Vec<(String, String)> = self.db.query(&sql, ()).await?;
         rows.retain(|(kind, siblings)| {
             !kinds.contains(&kind.as_str())
-                && kinds.iter().any(|&own| siblings.contains(&digest(&[own])))
+                && kinds.iter().any(|&declared| siblings.contains(&digest(&[declared])))
         });
         Ok(rows.into_iter().map(|(kind, _)| kind).collect())
     }
@@ -149,25 +155,27 @@ impl Store {
     /// missed before are enqueued according to the old rule.
     pub(crate) async fn register(&self, kind: &str, rule: &Rule, missed: Missed) -> Result<()> {
         let is_restart = self.make_current(kind, rule).await?;
-        loop {
+        let now = loop {
             let seen = self.progress(kind, rule).await?;
-            let former = if is_restart && !seen.rule.cron.is_empty() { rule } else { &seen.rule };
-            let ticks = || former.ticks().map(|former| seen.due(kind, &former, missed));
-            if seen.rule == *rule
-                || self
-                    .advance(
-                        kind,
-                        &seen,
-                        (rule, seen.end()),
-                        (&ticks().unwrap_or_default(), missed),
-                    )
-                    .await?
-            {
-                rule.warn(kind, seen.now);
-                return Ok(());
+            if seen.rule == *rule {
+                break seen.now;
+            }
+
+            // At a restart, the other rule is from an outgoing instance, and is ignored. A retired
+            // schedule keeps its empty expression, which gives no missed ticks.
+            let is_retired = seen.rule.cron.is_empty();
+            let former = if is_restart && !is_retired { rule } else { &seen.rule };
+            let due = match former.ticks() {
+                Ok(ticks) => seen.due(kind, &ticks, missed),
+                Err(_) => Vec::new(),
+            };
+            if self.advance(kind, &seen, rule, seen.end(), &due, missed).await? {
+                break seen.now;
             }
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
-        }
+        };
+        rule.warn(kind, now);
+        Ok(())
     }
 
     /// Erases the stored cron expression of job kinds that no longer declare a schedule, so that no
@@ -193,15 +201,17 @@ impl Store {
     ) -> Result<i64> {
         let seen = self.progress(kind, rule).await?;
         let due = seen.due(kind, ticks, *missed);
-        let replaces = seen.rule != *rule && seen.is_abandoned();
-        if replaces {
+        let replaces_rule = seen.rule != *rule && seen.is_abandoned();
+        if replaces_rule {
             self.make_current(kind, rule).await?;
+        } else if due.is_empty() {
+            return Ok(seen.end());
         }
+
         // If no tick is due, don't advance the stored time. A replica with another rule that was
         // only suspended can then still enqueue the ticks that it missed.
         let until = if due.is_empty() { seen.stored_until } else { seen.end() };
-        let is_stored = due.is_empty() && !replaces
-            || self.advance(kind, &seen, (rule, until), (&due, *missed)).await?;
+        let is_stored = self.advance(kind, &seen, rule, until, &due, *missed).await?;
         Ok(if is_stored { seen.end() } else { seen.stored_until })
     }
 }

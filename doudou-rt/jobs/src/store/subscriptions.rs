@@ -7,7 +7,7 @@
 use doudou_db::{Bound, Error, Result};
 use doudou_model::declared::names::SUBSCRIPTIONS;
 
-use super::{NewJob, Store};
+use super::{Durability, NewJob, Store};
 
 /// The prefix of an event id that means "all events since a time". The time follows, in
 /// milliseconds since 1970.
@@ -90,7 +90,8 @@ impl Holder<'_> {
     /// Returns `false`, and stores nothing, if another process has taken over.
     pub(crate) async fn advance(
         &self,
-        [from, to]: [&str; 2],
+        from: &str,
+        to: &str,
         jobs: &[NewJob],
         complete_at: Option<i64>,
     ) -> Result<bool> {
@@ -105,13 +106,15 @@ impl Holder<'_> {
         if jobs.is_empty() {
             return self.update(&set, condition, arguments).await;
         }
+
         // Update the subscription's row last, so that a process which is suspended during the
         // inserts holds no lock on it, and another process can take over.
         let work = |store: Store| async move {
-            store.tune(false).await?;
+            store.tune(Durability::Normal).await?;
             store.insert(jobs).await?;
             let is_held =
                 Holder { store: &store, ..*self }.update(&set, condition, arguments).await?;
+            // `Err(None)` rolls the jobs back although no statement has failed.
             if is_held { Ok(()) } else { Err(None) }
         };
         match self.store.transaction::<_, Option<Error>, _>(work).await {

@@ -91,6 +91,30 @@ pub struct Listed {
     pub notes: Vec<Note>,
 }
 
+/// The columns that a listing reads. [`Listed::from_row`] names them.
+type ListedRow = (String, Text, Text, Text, i64, Option<i64>, i64, Option<Text>);
+
+impl Listed {
+    fn from_row(row: ListedRow) -> Self {
+        let (id, Text(kind), Text(payload), context, created_at, due_at, attempts, errors) = row;
+        let context = Context::read(&context.0);
+        Self {
+            id,
+            kind,
+            payload,
+            request_id: context.request_id,
+            key: context.key,
+            schedule: context
+                .schedule
+                .map(|schedule| [schedule.name, schedule.rule.cron, schedule.rule.zone]),
+            created_at,
+            due_at,
+            attempts,
+            notes: Note::read(errors),
+        }
+    }
+}
+
 impl Store {
     /// Whether the table of jobs exists and may be read.
     pub async fn exists(&self) -> Result<bool> {
@@ -139,15 +163,14 @@ impl Store {
         );
         let counts = self.db.query::<Row>(&sql, ()).await?.into_iter().map(|row| {
             let (kind, due, delayed, running, failed, done, pauses, oldest, retried) = row;
-            let [oldest, oldest_retried] = [oldest, retried].map(|age| age.unwrap_or(0).max(0));
             Count {
                 kind: kind.0,
                 due,
                 delayed,
                 running,
                 failed,
-                oldest,
-                oldest_retried,
+                oldest: oldest.unwrap_or(0).max(0),
+                oldest_retried: retried.unwrap_or(0).max(0),
                 done,
                 is_paused: pauses > 0,
             }
@@ -171,7 +194,6 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<Listed>> {
         let is_by_id = from.is_some() || matches!(state, State::Failed | State::Done);
-        type Row = (String, Text, Text, Text, i64, Option<i64>, i64, Option<Text>);
         let sql = format!(
             "SELECT id, kind, substr(payload, 1, {EXCERPT}), context, created_at, due_at, attempts, \
              errors FROM {} WHERE {}{}{} ORDER BY {} LIMIT {limit}",
@@ -183,21 +205,7 @@ impl Store {
         );
         let arguments: Vec<doudou_db::Bound> =
             kind.into_iter().chain(from).map(Into::into).collect();
-        let listed = |(id, kind, payload, context, created_at, due_at, attempts, errors): Row| {
-            let context = Context::read(&context.0);
-            Listed {
-                id,
-                kind: kind.0,
-                payload: payload.0,
-                request_id: context.request_id,
-                key: context.key,
-                schedule: context.schedule.map(|own| [own.name, own.rule.cron, own.rule.zone]),
-                created_at,
-                due_at,
-                attempts,
-                notes: Note::read(errors),
-            }
-        };
-        Ok(self.db.query(&sql, arguments).await?.into_iter().map(listed).collect())
+        let rows: Vec<ListedRow> = self.db.query(&sql, arguments).await?;
+        Ok(rows.into_iter().map(Listed::from_row).collect())
     }
 }

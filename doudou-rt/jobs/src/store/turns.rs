@@ -19,7 +19,7 @@ use doudou_db::{Bound, Error, Result};
 use super::batch::{CHUNK, array, runs};
 use super::format::{self, IN_LINE, READY};
 use super::id::new_id;
-use super::{JOBS, Store, TURNS, digest, may_be_one_row};
+use super::{Durability, JOBS, Store, TURNS, digest, may_be_one_row};
 use crate::context::Context;
 
 /// The `state` of a row whose job waits in its key's queue.
@@ -63,9 +63,14 @@ impl Turn {
     }
 }
 
-/// The first rows of one key's queue, slots first. The flag says whether the row's job is still
-/// waiting or running; if not, the row can be deleted.
-type Front = Vec<(Turn, bool)>;
+/// The first rows of one key's queue, slots first.
+type Front = Vec<FrontRow>;
+
+struct FrontRow {
+    turn: Turn,
+    /// Whether the row's job is still waiting or running. If not, the row can be deleted.
+    is_alive: bool,
+}
 
 /// A worker's state for admitting jobs of one kind: which keys' queues (lines) it has to check
 /// next.
@@ -94,6 +99,30 @@ impl AdmissionState {
     pub(crate) fn is_empty(&self) -> bool {
         self.pending.is_empty() && self.singles.is_empty()
     }
+
+    /// Takes the queues that the next transaction checks: one of `singles`, or else a batch of the
+    /// pending queues and those of the `new` rows.
+    fn take_batch(&mut self, new: &[(String, String)]) -> BTreeSet<String> {
+        let mut batch = BTreeSet::new();
+        if let Some(line) = self.singles.pop() {
+            batch.insert(line);
+            return batch;
+        }
+        batch.extend((0..BATCH).map_while(|_| self.pending.pop_first()));
+        batch.extend(new.iter().map(|(line, _)| line.clone()));
+        batch.retain(|line| !self.refused.contains(line));
+        batch
+    }
+
+    /// Removes the plans that `can_apply` rejects, and marks their queues for another check.
+    fn defer_unless(
+        &mut self,
+        plans: &mut BTreeMap<String, Plan>,
+        can_apply: &dyn Fn(&Plan) -> bool,
+    ) {
+        let deferred = plans.extract_if(.., |_, plan| !can_apply(plan));
+        self.pending.extend(deferred.map(|(line, _)| line));
+    }
 }
 
 /// The planned changes to one key's queue: the rows to delete and the jobs to admit.
@@ -116,12 +145,13 @@ impl Plan {
         let mut plan = Self::default();
         let mut slots = HashSet::new();
         let mut number = 0;
-        for (turn, is_alive) in front {
+        for FrontRow { turn, is_alive } in front {
             if !is_alive {
                 plan.removed.push((turn.id, turn.job));
             } else if turn.state == SLOT {
                 slots.insert(turn.id);
             } else if slots.len() < limit {
+                // Replace the waiting row by a slot with the lowest free number.
                 while !slots.insert(format!("{}/{number}", turn.line)) {
                     number += 1;
                 }
@@ -246,11 +276,13 @@ impl Store {
                 rows.extend(self.db.query::<Row>(&sql, arguments).await?);
             }
         }
+
+        // Sort by the first column, `place`.
         rows.sort_unstable();
         let mut fronts = BTreeMap::<_, Front>::new();
         for (_, id, line, job, format, state, alive) in rows {
             let turn = Turn { id, kind: kind.into(), line: line.clone(), job, format, state };
-            fronts.entry(line).or_default().push((turn, alive.is_some()));
+            fronts.entry(line).or_default().push(FrontRow { turn, is_alive: alive.is_some() });
         }
         Ok(fronts)
     }
@@ -274,11 +306,13 @@ impl Store {
             );
             lines.pending.extend(self.db.query::<String>(&sql, (kind,)).await?);
         }
+
         let sql = format!(
             "SELECT line, id FROM {turns} WHERE state = {NEW} AND kind = ? AND line > ? \
              ORDER BY line LIMIT {BATCH}"
         );
         let new: Vec<(String, String)> = self.db.query(&sql, (kind, &lines.after)).await?;
+        // Unless the batch is full, the next scan starts from the beginning.
         lines.after = new.get(BATCH - 1).map(|(line, _)| line.clone()).unwrap_or_default();
         Ok(new)
     }
@@ -295,39 +329,43 @@ impl Store {
         lines: &mut AdmissionState,
         now: i64,
     ) -> Result<bool> {
-        let mut chosen = BTreeSet::new();
-        let state = (&mut *lines, &mut chosen);
+        // The transaction only borrows these two, because they are needed again if it fails.
+        let mut chosen = BTreeSet::<String>::new();
+        let borrowed = (&mut *lines, &mut chosen);
         let admit = self.transaction(|store| async move {
-            let (lines, chosen) = state;
-            store.tune(false).await?;
+            let (lines, chosen) = borrowed;
+            store.tune(Durability::Normal).await?;
+
             let has_skipped = !lines.after.is_empty();
             let mut new = store.find_lines(kind, lines, now).await?;
-            if let Some(line) = lines.singles.pop() {
-                chosen.insert(line);
-            } else {
-                chosen.extend((0..BATCH).map_while(|_| lines.pending.pop_first()));
-                chosen.extend(new.iter().map(|(line, _)| line.clone()));
-                chosen.retain(|line| !lines.refused.contains(line));
-            }
+            *chosen = lines.take_batch(&new);
             new.retain(|(line, _)| chosen.contains(line));
             let mut has_more = has_skipped || !lines.after.is_empty() || !lines.is_empty();
+
             let chosen: Vec<&str> = chosen.iter().map(String::as_str).collect();
+            // The window has room for a queue's slots, and for as many waiting rows.
+            let window = 2 * limit;
             let mut plans = BTreeMap::new();
-            for (line, front) in store.fronts(kind, &chosen, 2 * limit).await? {
-                let mut plan = Plan::new(front, 2 * limit, limit);
+            for (line, front) in store.fronts(kind, &chosen, window).await? {
+                let mut plan = Plan::new(front, window, limit);
                 if plan.is_cut {
-                    let window = 2 * limit + BATCH;
-                    let front = store.fronts(kind, &[&line], window).await?.remove(&line);
-                    plan = Plan::new(front.unwrap_or_default(), window, limit);
+                    // Rows that are no longer in use have filled the window, so read past them.
+                    let wide_window = window + BATCH;
+                    let front = store.fronts(kind, &[&line], wide_window).await?.remove(&line);
+                    plan = Plan::new(front.unwrap_or_default(), wide_window, limit);
                 }
                 plans.insert(line, plan);
             }
             store.apply(kind, &mut plans, &new, lines).await?;
             has_more |= plans.values().any(|plan| plan.is_cut);
-            Ok(has_more
-                && (!plans.is_empty()
-                    || chosen.is_empty() && has_skipped && lines.refused.is_empty()))
+
+            // Without progress, an immediate further call could spin on locked rows. But a scan
+            // that skipped some queues and found nothing must be repeated from the beginning.
+            let has_progressed = !plans.is_empty();
+            let must_rescan = has_skipped && chosen.is_empty() && lines.refused.is_empty();
+            Ok(has_more && (has_progressed || must_rescan))
         });
+
         match admit.await {
             // Another worker has taken the same slot first, so check these queues again later.
             Err(Error::Duplicate(_) | Error::Deadlock) => {
@@ -361,16 +399,15 @@ impl Store {
         ids.extend(new.iter().map(|(_, id)| &**id));
         let mut turns: BTreeMap<String, String> =
             self.lock_rows(TURNS, "id, job", &ids).await?.into_iter().collect();
-        let mut keep = |plans: &mut BTreeMap<_, _>, holds: &dyn Fn(&Plan) -> bool| {
-            lines
-                .pending
-                .extend(plans.extract_if(.., |_, plan| !holds(plan)).map(|(line, _)| line));
-        };
-        keep(plans, &|plan| plan.removed.iter().all(|(id, job)| turns.get(id) == Some(job)));
+        lines.defer_unless(plans, &|plan| {
+            plan.removed.iter().all(|(id, job)| turns.get(id) == Some(job))
+        });
+
         let ids: Vec<&str> =
             plans.values().flat_map(|plan| &plan.admitted).map(|turn| &*turn.job).collect();
         let jobs: HashSet<String> = self.lock_rows(JOBS, "id", &ids).await?.into_iter().collect();
-        keep(plans, &|plan| plan.admitted.iter().all(|turn| jobs.contains(&turn.job)));
+        lines
+            .defer_unless(plans, &|plan| plan.admitted.iter().all(|turn| jobs.contains(&turn.job)));
 
         let ids: Vec<&str> =
             plans.values().flat_map(|plan| &plan.removed).map(|(id, _)| &**id).collect();
@@ -378,10 +415,13 @@ impl Store {
         for id in ids {
             turns.remove(id);
         }
+
+        // The remaining new rows of the checked queues no longer need to alert a worker.
         let is_seen =
             |(line, id): &&(String, String)| plans.contains_key(line) && turns.contains_key(id);
         let ids: Vec<&str> = new.iter().filter(is_seen).map(|(_, id)| &**id).collect();
         self.update_rows(TURNS, &format!("state = {WAITING}"), &[], &ids).await?;
+
         let mut slots = Vec::new();
         let mut reminders = Vec::new();
         for (line, plan) in plans {
@@ -394,13 +434,8 @@ impl Store {
         for format in READY {
             let ids: Vec<&str> =
                 slots.iter().filter(|turn| turn.format == format).map(|turn| &*turn.job).collect();
-            self.update_rows(
-                JOBS,
-                &format!("format = {format}, due_at = {}", self.now()),
-                &[],
-                &ids,
-            )
-            .await?;
+            let set = format!("format = {format}, due_at = {}", self.now());
+            self.update_rows(JOBS, &set, &[], &ids).await?;
         }
         self.insert_slots(kind, &slots).await?;
         self.line_up(reminders).await

@@ -39,9 +39,11 @@ impl Store {
         let sql =
             format!("SELECT payload, context FROM {} WHERE {column} = ? AND kind = ?", self.jobs());
         let row: Option<(Text, Text)> = self.db.query(&sql, (value, kind)).await?.pop();
-        Ok(row
-            .filter(|(_, context)| !Context::read(&context.0).is_shared)
-            .map(|(payload, _)| payload.0))
+        let Some((Text(payload), Text(context))) = row else { return Ok(None) };
+        if Context::read(&context).is_shared {
+            return Ok(None);
+        }
+        Ok(Some(payload))
     }
 
     /// Takes the locks for inserting a job with a unique key, on databases with gap locks. Returns
@@ -50,12 +52,12 @@ impl Store {
         let (Some(share), Some(key)) = (self.dialect.gap_lock, unique) else { return Ok(true) };
         // If a job seems to hold the key, confirm that with a shared lock on its row. Concurrent
         // duplicates don't block each other, and a locking read can't be misled by an old snapshot.
-        let seen = self.holders(kind, key).await?;
+        let holders = self.holders(kind, key).await?;
         let sql = format!(
             "SELECT 1 FROM {} WHERE id IN (IDS) AND unique_key IS NOT NULL{share}",
             self.by_id(JOBS)
         );
-        if !self.query_on::<i64>(&sql, &seen).await?.is_empty() {
+        if !self.query_on::<i64>(&sql, &holders).await?.is_empty() {
             return Ok(false);
         }
 
@@ -76,8 +78,8 @@ impl Store {
             self.fence(kind, key).await?;
             // Lock the row before its index entry, as the completion of the job does.
             let sql = format!("SELECT attempts FROM {} WHERE id IN (IDS){lock}", self.by_id(JOBS));
-            let seen = self.holders(kind, key).await?;
-            self.query_on::<i64>(&sql, &seen).await?;
+            let holders = self.holders(kind, key).await?;
+            self.query_on::<i64>(&sql, &holders).await?;
         }
         let jobs = self.by(JOBS, "key");
         let sql = format!("SELECT id, lease FROM {jobs} WHERE unique_key = ? AND kind = ?{lock}");
@@ -110,6 +112,7 @@ impl Store {
 
         // The collation pads strings with spaces when comparing. A name that continues with `\u{1}`
         // therefore sorts just before the kind's name, and one with `!` just after it.
+        // Each name needs room for that character and for 16 hex digits.
         let start: String = kind.chars().take(LONGEST_NAME - 17).collect();
         let names =
             ['\u{1}', '!'].map(|side| format!("{start}{side}{:x}", doudou_context::random()));
@@ -134,12 +137,14 @@ impl Store {
             self.dialect.for_update
         );
         let rows: Vec<(String, Text, Text, Option<i64>)> = self.query_on(&sql, ids).await?;
-        let mut failed: Vec<_> = rows
-            .into_iter()
-            .filter_map(|(id, kind, context, due)| {
-                Some((Context::read(&context.0).unique.filter(|_| due.is_none())?, kind.0, id))
-            })
-            .collect();
+        let mut failed = Vec::new();
+        for (id, Text(kind), Text(context), due_at) in rows {
+            let has_failed = due_at.is_none();
+            if has_failed && let Some(key) = Context::read(&context).unique {
+                failed.push((key, kind, id));
+            }
+        }
+
         // Lock the unique keys in the same order as inserts do, to avoid deadlocks.
         failed.sort_unstable();
         for (key, kind, id) in failed {
@@ -159,6 +164,7 @@ impl Store {
         if self.dialect.gap_lock.is_none() {
             return Ok(Vec::new());
         }
+        // Try to lock each job's entry in the index of unique keys, which `b` is read through.
         let sql = format!(
             "SELECT b.id FROM {0} a{1} STRAIGHT_JOIN {0} b{2} \
              ON b.unique_key = a.unique_key AND b.kind = a.kind WHERE a.id IN (IDS){3}",

@@ -7,7 +7,6 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use doudou_db::{Error, Result};
-use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -51,9 +50,10 @@ pub(super) struct Seat {
 impl Seat {
     /// Returns the keys under which this reader is registered in [`State::followers`].
     fn followed(&self) -> Vec<Option<String>> {
-        self.lines
-            .as_ref()
-            .map_or_else(|| vec![None], |lines| lines.iter().cloned().map(Some).collect())
+        match &self.lines {
+            Some(lines) => lines.iter().cloned().map(Some).collect(),
+            None => vec![None],
+        }
     }
 }
 
@@ -64,13 +64,15 @@ struct Queue {
     bytes: usize,
     /// Whether a heartbeat is pending: once the queue is empty, the reader gets the topic's
     /// position.
-    is_told: bool,
+    is_heartbeat_due: bool,
     waker: Option<Waker>,
 }
 
 impl Queue {
     fn wake(&mut self) {
-        self.waker.take().into_iter().for_each(Waker::wake);
+        if let Some(waker) = self.waker.take() {
+            waker.wake();
+        }
     }
 
     /// Empties the queue. The reader must then get the events up to `position` from the cache of
@@ -115,17 +117,22 @@ impl Recent {
     }
 
     /// Returns the next step of a reader that is at `position` and must catch up to `until`.
-    fn next(&self, lines: Option<&[String]>, [position, until]: [Position; 2]) -> Next {
+    fn next(&self, lines: Option<&[String]>, position: Position, until: Position) -> Next {
         let seen = self.events.partition_point(|event| event.position.place <= position.place);
         let last_seen = seen.checked_sub(1).map_or(self.after, |at| self.events[at].position);
+        // The cache can be used only if it continues from the reader's position.
         if last_seen != position || position.place > until.place {
             return Next::Behind(until);
         }
+
         let mut unseen =
             self.events.range(seen..).take_while(|event| event.position.place <= until.place);
-        let found =
+        let next_followed =
             unseen.find(|event| lines.is_none_or(|lines| lines.binary_search(&event.line).is_ok()));
-        found.map_or(Next::Passed(until), |event| Next::Event(Arc::clone(event)))
+        match next_followed {
+            Some(event) => Next::Event(Arc::clone(event)),
+            None => Next::Passed(until),
+        }
     }
 }
 
@@ -191,9 +198,13 @@ impl Feed {
     pub(super) async fn refresh(&self) -> Shared {
         let called = Instant::now();
         let mut refreshed = self.refreshed.lock().await;
-        if let Some((_, result)) = refreshed.as_ref().filter(|(began, _)| *began > called) {
+        // A refresh that began while this call waited for the lock has read all that it needs.
+        if let Some((began, result)) = refreshed.as_ref()
+            && *began > called
+        {
             return result.clone();
         }
+
         let began = Instant::now();
         let work = async {
             let time = self.log.store.time().await?;
@@ -257,7 +268,8 @@ impl Feed {
         state.seats += 1;
         let seat = Seat { lines, number: state.seats };
         let after = state.head.unwrap_or_default();
-        let queue = Queue { after, events: VecDeque::new(), bytes: 0, is_told: true, waker: None };
+        let queue =
+            Queue { after, events: VecDeque::new(), bytes: 0, is_heartbeat_due: true, waker: None };
         state.queues.insert(seat.number, queue);
         for line in seat.followed() {
             state.followers.entry(line).or_default().insert(seat.number);
@@ -282,21 +294,25 @@ impl Feed {
     pub(super) fn poll(&self, seat: &Seat, position: Position, waker: &Waker) -> Poll<Next> {
         let State { head, complete_at, queues, recent, is_cut_off, .. } = &mut *lock(&self.state);
         let queue = queues.get_mut(&seat.number).expect("a queue exists as long as its seat");
-        Poll::Ready(if queue.after != position {
-            recent.next(seat.lines.as_deref(), [position, queue.after])
-        } else if let Some(event) = queue.events.pop_front() {
+        if queue.after != position {
+            // The reader must catch up before it can use its queue.
+            return Poll::Ready(recent.next(seat.lines.as_deref(), position, queue.after));
+        }
+        if let Some(event) = queue.events.pop_front() {
             queue.after = event.position;
             queue.bytes -= weight(&event);
-            Next::Event(event)
-        } else if std::mem::take(&mut queue.is_told) {
+            return Poll::Ready(Next::Event(event));
+        }
+        if queue.is_heartbeat_due {
+            queue.is_heartbeat_due = false;
             queue.skip_to(head.unwrap_or_default());
-            Next::Complete(queue.after, *complete_at)
-        } else if *is_cut_off {
-            Next::CutOff
-        } else {
-            queue.waker = Some(waker.clone());
-            return Poll::Pending;
-        })
+            return Poll::Ready(Next::Complete(queue.after, *complete_at));
+        }
+        if *is_cut_off {
+            return Poll::Ready(Next::CutOff);
+        }
+        queue.waker = Some(waker.clone());
+        Poll::Pending
     }
 
     /// Ends the streams that wait, so that their clients try another instance.
@@ -329,7 +345,7 @@ impl Feed {
             *heartbeat = now + HEARTBEAT_INTERVAL;
             self.log.store.expire_events();
             for queue in lock(&self.state).queues.values_mut() {
-                queue.is_told = true;
+                queue.is_heartbeat_due = true;
                 queue.wake();
             }
             return Ok(());
@@ -353,14 +369,17 @@ async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
     let mut pause = POLL_INTERVAL;
     loop {
         let signal = async {
-            while match received.recv().await {
-                Ok((name, _)) => *name != *topic,
-                Err(RecvError::Lagged(_) | RecvError::Closed) => false,
-            } {}
+            // An error also ends the wait, because a lost signal may have been for this topic.
+            while let Ok((name, _)) = received.recv().await {
+                if *name == *topic {
+                    break;
+                }
+            }
         };
         let _ = timeout_at(Instant::now() + pause, signal).await;
         // One read serves all signals so far.
         received = received.resubscribe();
+
         let Some(feed) = feed.upgrade() else { return };
         if feed.log.store.db.is_closed() {
             return feed.cut_off();

@@ -51,12 +51,17 @@ impl Hub {
 
     pub(super) fn feed(&self, log: Log) -> Arc<Feed> {
         revive(lock(&self.feeds).entry(log.topic).or_default(), || {
-            let listener = revive(&mut lock(&self.listener), || {
-                let mut task = JoinSet::new();
-                task.spawn(Arc::clone(&self.signals).listen(log.store.db.clone()));
-                Arc::new(task)
-            });
+            let listener = self.listener(&log);
             Feed::start(self.numbering(&log), log, Arc::clone(&self.signals), listener)
+        })
+    }
+
+    /// Returns the task that receives the signals of other processes, and starts it if necessary.
+    fn listener(&self, log: &Log) -> Arc<JoinSet<()>> {
+        revive(&mut lock(&self.listener), || {
+            let mut task = JoinSet::new();
+            task.spawn(Arc::clone(&self.signals).listen(log.store.db.clone()));
+            Arc::new(task)
         })
     }
 }

@@ -61,10 +61,11 @@ impl Topic {
                 self.name
             )));
         }
-        match db.tenant_id() {
-            Some(tenant) => Ok(digest(&[self.name, key, tenant])),
-            None => self.require_all_tenants(db).map(|()| digest(&[self.name, key])),
+        if let Some(tenant) = db.tenant_id() {
+            return Ok(digest(&[self.name, key, tenant]));
         }
+        self.require_all_tenants(db)?;
+        Ok(digest(&[self.name, key]))
     }
 
     /// Fails unless `db` may see the events of all tenants. In a multi-tenant database, that needs
@@ -127,7 +128,10 @@ impl Topic {
                     keys.iter().map(|key| self.line(db, key)).collect();
                 Some(lines?.into_iter().collect())
             }
-            None => self.require_all_tenants(db).map(|()| None)?,
+            None => {
+                self.require_all_tenants(db)?;
+                None
+            }
         };
         let log = self.log(&db.pool());
         Reader::open(Hub::of(&log).feed(log), lines, after).await

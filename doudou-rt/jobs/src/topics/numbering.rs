@@ -51,7 +51,8 @@ impl Numbering {
                     Err(error) => tracing::warn!(log.topic, "cannot number the events: {error}"),
                 }
                 sleep(ROUND_INTERVAL).await;
-                if self.requests.fetch_sub(served, Ordering::AcqRel) == served {
+                let has_new_requests = self.requests.fetch_sub(served, Ordering::AcqRel) != served;
+                if !has_new_requests {
                     return;
                 }
             }

@@ -11,7 +11,7 @@ use doudou_model::own_tables::ERASED_LINE;
 
 use super::feed::{Feed, LARGEST_QUEUE, Lines, Next, Seat, weight};
 use super::subscription::Origin;
-use crate::store::events::{Event, Log, Position};
+use crate::store::events::{Event, Log, Page, Position};
 use crate::store::subscriptions::{KEPT, SINCE};
 
 /// The sizes of a page from the table. The first is small, because events may be large.
@@ -94,51 +94,74 @@ async fn resolve(log: &Log, id: &str) -> Result<Position, ReadError> {
     };
     let time = time.parse().ok().filter(|time| *time >= 0).ok_or(ReadError::Malformed)?;
     let (position, has_lost_some) = log.position_at(time).await?;
-    if has_lost_some && time > 0 && id.starts_with(SINCE) {
-        Err(ReadError::Gone)
-    } else {
-        Ok(position)
+    // The time 0 stands for the oldest stored event, and `KEPT` accepts that events have expired.
+    let needs_every_event = time > 0 && id.starts_with(SINCE);
+    if has_lost_some && needs_every_event {
+        return Err(ReadError::Gone);
     }
+    Ok(position)
 }
 
 /// Reads up to `size` events between two positions. Returns `None` if `until` is no longer in the
 /// table; the feed has then been refreshed, and the caller must ask it for a new end position.
 async fn read_page(
     feed: Arc<Feed>,
-    line: Lines,
-    [after, until]: [Position; 2],
+    lines: Lines,
+    after: Position,
+    until: Position,
     size: usize,
 ) -> Result<Option<Vec<Event>>, ReadError> {
     let log = &feed.log;
-    let (events, [first, last]) = log.between(line.as_deref(), [after, until], size).await?;
-    let lagging =
-        || Error::Connection("a database server lags behind the stream's position".into());
+    let Page { events, start_row, end_row } =
+        log.between(lines.as_deref(), after, until, size).await?;
+
     // The page has no gaps only if the query's snapshot contains both `after` and `until`.
-    if !after.is_kept_with(first.as_ref()) {
+    if !after.is_kept_with(start_row.as_ref()) {
         // A server that ends before the position may lag, or may have been restored.
-        let lags = first.is_none() && log.primary_has(after).await?;
-        return Err(if lags { lagging().into() } else { ReadError::Gone });
+        let lags = start_row.is_none() && log.primary_has(after).await?;
+        return Err(if lags { lag_error() } else { ReadError::Gone });
     }
     if after.place > until.place {
-        return Err(lagging().into());
+        return Err(lag_error());
     }
-    if !until.is_kept_with(last.as_ref()) {
+    if !until.is_kept_with(end_row.as_ref()) {
         // The feed is yet to notice a restore.
-        return Ok(feed.refresh().await.map(|()| None)?);
+        feed.refresh().await?;
+        return Ok(None);
     }
     Ok(Some(events))
+}
+
+fn lag_error() -> ReadError {
+    Error::Connection("a database server lags behind the stream's position".into()).into()
+}
+
+/// Returns how many of the first `events` fit into `LARGEST_QUEUE` bytes.
+fn count_fitting(events: &[Event]) -> usize {
+    let mut bytes = 0;
+    for (at, event) in events.iter().enumerate() {
+        bytes += weight(event);
+        if bytes > LARGEST_QUEUE {
+            return at;
+        }
+    }
+    events.len()
 }
 
 impl Reader {
     pub(super) async fn open(
         feed: Arc<Feed>,
-        line: Lines,
+        lines: Lines,
         after: Option<&str>,
     ) -> Result<Self, ReadError> {
-        detached(Self::enter(feed, line, after.map(str::to_owned))).await
+        detached(Self::enter(feed, lines, after.map(str::to_owned))).await
     }
 
-    async fn enter(feed: Arc<Feed>, line: Lines, after: Option<String>) -> Result<Self, ReadError> {
+    async fn enter(
+        feed: Arc<Feed>,
+        lines: Lines,
+        after: Option<String>,
+    ) -> Result<Self, ReadError> {
         let start = match after {
             Some(id) => Some(resolve(&feed.log, &id).await?),
             None => None,
@@ -146,7 +169,7 @@ impl Reader {
         // After this refresh, the feed has reached every position that another replica may have
         // sent to the client.
         feed.refresh().await?;
-        let (seat, head) = feed.enter(line);
+        let (seat, head) = feed.enter(lines);
         let start = start.unwrap_or(head);
         let mut reader =
             Self { feed, seat, start, position: start, page: VecDeque::new(), page_size: PAGES[0] };
@@ -201,18 +224,18 @@ impl Reader {
 
     /// Reads a page of the events up to a position.
     async fn catch_up(&mut self, until: Position) -> Result<(), ReadError> {
-        let line = self.seat.lines.clone();
-        let page = read_page(Arc::clone(&self.feed), line, [self.position, until], self.page_size);
+        let lines = self.seat.lines.clone();
+        let page = read_page(Arc::clone(&self.feed), lines, self.position, until, self.page_size);
         let Some(mut events) = detached(page).await? else { return Ok(()) };
-        let mut bytes = 0;
-        let fitting = events.iter().take_while(|event| {
-            bytes += weight(event);
-            bytes <= LARGEST_QUEUE
-        });
-        let count = fitting.count().max(1);
-        let is_last = events.len() < self.page_size && count >= events.len();
+
+        // Keep at least one event, so that the reader advances.
+        let count = count_fitting(&events).max(1);
+        let is_last_page = events.len() < self.page_size && count >= events.len();
         events.truncate(count);
-        self.position = events.last().filter(|_| !is_last).map_or(until, |last| last.position);
+        self.position = match events.last() {
+            Some(last) if !is_last_page => last.position,
+            _ => until,
+        };
         self.page_size = PAGES.into_iter().find(|size| *size > count).unwrap_or(self.page_size);
         self.page = events.into();
         Ok(())

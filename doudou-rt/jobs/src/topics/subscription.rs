@@ -186,20 +186,24 @@ impl Follower {
         }
     }
 
+    /// Takes the lease if it is free, and follows the stream until the lease is lost or a problem
+    /// occurs. The problem is recorded in the subscription's row.
     async fn take_turn(&self) -> Result<()> {
-        let Some((last_event, mut known)) = self.row().take().await? else { return Ok(()) };
+        let Some((last_event, mut known_problem)) = self.row().take().await? else { return Ok(()) };
         let followed = self.follow(last_event, |_| {
-            known = None;
+            // After progress, the same problem is logged again if it returns.
+            known_problem = None;
             true
         });
         let followed = AssertUnwindSafe(followed).catch_unwind().await.unwrap_or_else(|_| {
             Err(Halt { problem: "one of its functions panicked".to_owned(), is_gone: false })
         });
         let Err(Halt { problem, is_gone }) = followed else { return Ok(()) };
+
         // A database of any encoding can store ASCII.
         let mut problem = problem.replace(|letter: char| letter == '\0' || !letter.is_ascii(), "?");
         problem.truncate(LONGEST_PROBLEM);
-        if known.as_ref() != Some(&problem) {
+        if known_problem.as_ref() != Some(&problem) {
             tracing::error!(
                 subscription = self.subscription.name,
                 problem,
@@ -221,7 +225,8 @@ impl Follower {
             let name = &self.subscription.name;
             return Err(Error::Unsupported(format!("the subscription `{name}` waits: {problem}")));
         }
-        self.release().await.map(|()| has_jobs)
+        self.release().await?;
+        Ok(has_jobs)
     }
 
     /// Lets another process take over at once.
@@ -239,18 +244,25 @@ impl Follower {
         let mut complete_at = None;
         loop {
             // An empty batch renews the lease.
-            let received = receive(&mut deliveries, self.lease / 3).await;
-            let ended = || Error::Connection("the stream of events has ended".into());
+            let Some(received) = receive(&mut deliveries, self.lease / 3).await else {
+                return Err(Error::Connection("the stream of events has ended".into()).into());
+            };
             let mut batch = Batch { last_event: last_event.clone(), ..Batch::default() };
-            let added =
-                received.ok_or_else(ended)?.into_iter().try_for_each(|next| batch.add(next?));
+            // An error is returned only after the deliveries before it have been stored.
+            let added = received.into_iter().try_for_each(|next| batch.add(next?));
+
             complete_at = complete_at.max(batch.complete_at);
-            let progress = batch.complete_at.and(complete_at);
-            if !self.row().advance([&last_event, &batch.last_event], &batch.jobs, progress).await? {
+            let has_deliveries = batch.complete_at.is_some();
+            let progress = if has_deliveries { complete_at } else { None };
+            let is_held =
+                self.row().advance(&last_event, &batch.last_event, &batch.jobs, progress).await?;
+            if !is_held {
                 return Ok(());
             }
-            let is_done = progress.is_some() && !goes_on(&batch);
-            if added.map(|()| is_done)? {
+
+            let is_done = has_deliveries && !goes_on(&batch);
+            added?;
+            if is_done {
                 return Ok(());
             }
             last_event = batch.last_event;

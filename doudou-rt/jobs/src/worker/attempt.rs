@@ -12,10 +12,11 @@ use std::time::{Duration, Instant};
 use doudou_context::Current;
 use doudou_context::recording::{self, Outcome, Root};
 use doudou_db::__private::in_background;
-use tracing::Instrument as _;
+use doudou_db::Db;
+use tracing::{Instrument as _, Span};
 
 use super::Prepared;
-use crate::context::Tally;
+use crate::context::{Context, Tally};
 use crate::job::OWN_UNIQUE_KEY;
 use crate::kind::{Attempt, Failure, Kind};
 use crate::metrics::METRICS;
@@ -42,6 +43,7 @@ pub(crate) struct Ended {
 }
 
 impl Prepared {
+    /// Runs one attempt of a job whose kind has the index `at`.
     pub(crate) async fn attempt(&self, at: usize, mut job: Claimed) -> Ended {
         let kind = &self.kinds()[at];
         let start = Instant::now();
@@ -56,13 +58,8 @@ impl Prepared {
         let trace_id = current.trace_id();
         // The span has the highest level, so that every line that is logged has its fields.
         let span = tracing::error_span!("job", kind = name, id, attempt, request_id, trace_id);
-        // A method with many attempts, such as an outbox call, must survive a long series of
-        // crashes.
-        let most_lost = MOST_LOST.max(kind.attempts / 5);
-        let is_hopeless = job.is_taken_over
-            && (attempt > kind.attempts.saturating_add(SPARE_ATTEMPTS)
-                || job.context.tally.lost_in_a_row >= most_lost);
-        let result = if is_hopeless {
+
+        let result = if has_lost_too_many_workers(kind, &job) {
             Err(Failure::permanent("no worker has lived to end an attempt; the job may kill them"))
         } else {
             let unique = job.context.unique.clone().map(|key| (kind.name.clone(), key));
@@ -78,63 +75,115 @@ impl Prepared {
             })
         };
         METRICS.durations.with_label_values(&[name]).observe(start.elapsed().as_secs_f64());
-        let count = |outcome| METRICS.attempts.with_label_values(&[name, outcome]).inc();
-        let Err(Failure { text, is_permanent, least_pause, limit, snooze }) = result else {
-            count("done");
-            root.end(Outcome::Done);
-            span.in_scope(|| tracing::debug!("the job is done"));
-            let change = (!kind.is_in_transaction).then_some(Change::Complete(kind.keep));
-            return Ended { change, error: None };
-        };
+
+        match result {
+            Ok(()) => {
+                count_attempt(kind, "done");
+                root.end(Outcome::Done);
+                span.in_scope(|| tracing::debug!("the job is done"));
+                // A job with a transaction has already been completed in it.
+                let change =
+                    if kind.is_in_transaction { None } else { Some(Change::Complete(kind.keep)) };
+                Ended { change, error: None }
+            }
+            Err(Failure { snooze: Some(due), .. }) => {
+                count_attempt(kind, "snoozed");
+                root.end(Outcome::Done);
+                snoozed(&job, due)
+            }
+            Err(failure) => self.failed(kind, &mut job, failure, &mut root, &span),
+        }
+    }
+
+    /// Reports a failed attempt, and decides whether the job is retried or has failed permanently.
+    fn failed(
+        &self,
+        kind: &Kind,
+        job: &mut Claimed,
+        failure: Failure,
+        root: &mut Root,
+        span: &Span,
+    ) -> Ended {
+        let Failure { text, is_permanent, least_pause, limit, .. } = failure;
+        let error = self.error_to_store(&job.payload, text);
+        root.fail(&error);
 
         let mut context = job.context.clone();
+        context.failures = failures(job) + 1;
         context.tally.lost_in_a_row = 0;
-        if snooze.is_some() {
-            count("snoozed");
-            context.has_snoozed = true;
-            root.end(Outcome::Done);
-            let record = Record { errors: None, context, next: snooze, hook: None };
-            return Ended { change: Some(Change::Record(Arc::new(record))), error: None };
-        }
-
-        let mut error = match &self.worker.redact {
-            Some(redact) => redact(&job.payload, &text),
-            None => text,
-        };
-        if error.len() > LONGEST_ERROR {
-            error.replace_range(error.floor_char_boundary(LONGEST_ERROR - '…'.len_utf8()).., "…");
-        }
-        root.fail(&error);
-        context.failures = failures(&job) + 1;
         context.tally.limited += u32::from(limit.is_some());
         // Another job may have killed the worker, so lost attempts don't count.
-        let counted = attempt.saturating_sub(context.tally.lost);
-        let has_next = !is_permanent
+        let counted = job.attempt.saturating_sub(context.tally.lost);
+        let is_retried = !is_permanent
             && counted < kind.attempts
             && limit.is_none_or(|limit| context.tally.limited < limit);
-        let pause = has_next.then(|| kind.pause(counted).max(least_pause));
-        count(if has_next { "retry" } else { "failed" });
-        span.in_scope(|| match pause {
-            Some(pause) => tracing::warn!(error, ?pause, "the job will be retried"),
-            None => tracing::error!(error, "the job has failed for good"),
-        });
+
+        let mut next = None;
         let mut hook = None;
-        if !has_next {
+        if is_retried {
+            let pause = kind.pause(counted).max(least_pause);
+            count_attempt(kind, "retry");
+            span.in_scope(|| tracing::warn!(error, ?pause, "the job will be retried"));
+            next = Some(Due::After(millis(pause)));
+        } else {
+            count_attempt(kind, "failed");
+            span.in_scope(|| tracing::error!(error, "the job has failed for good"));
             context.tally = Tally::default();
-            hook = kind.on_failure.as_ref().map(|name| {
-                let mut context = context.clone();
-                context.key = None;
-                context.unique = None;
-                context.failure = Some(error.clone());
-                NewJob::of(name, job.payload.to_string(), context, Due::After(0))
-            });
+            hook = failure_hook(kind, &job.payload, &context, &error);
         }
-        let note = Note { attempt, at: job.claimed_at, error: error.clone() };
+
+        let note = Note { attempt: job.attempt, at: job.claimed_at, error: error.clone() };
         let errors = Some(note.append(&mut job.notes));
-        let next = pause.map(|pause| Due::After(millis(pause)));
         let record = Record { errors, context, next, hook };
         Ended { change: Some(Change::Record(Arc::new(record))), error: Some(error) }
     }
+
+    /// Redacts the error of an attempt, and cuts it to `LONGEST_ERROR` bytes.
+    fn error_to_store(&self, payload: &str, text: String) -> String {
+        let mut error = match &self.worker.redact {
+            Some(redact) => redact(payload, &text),
+            None => text,
+        };
+        if error.len() > LONGEST_ERROR {
+            let cut = error.floor_char_boundary(LONGEST_ERROR - '…'.len_utf8());
+            error.replace_range(cut.., "…");
+        }
+        error
+    }
+}
+
+/// Whether so many workers have died during a job that it fails without another attempt.
+fn has_lost_too_many_workers(kind: &Kind, job: &Claimed) -> bool {
+    if !job.is_taken_over {
+        return false;
+    }
+    // A method with many attempts, such as an outbox call, must survive a long series of crashes.
+    let most_lost = MOST_LOST.max(kind.attempts / 5);
+    job.attempt > kind.attempts.saturating_add(SPARE_ATTEMPTS)
+        || job.context.tally.lost_in_a_row >= most_lost
+}
+
+fn count_attempt(kind: &Kind, outcome: &str) {
+    METRICS.attempts.with_label_values(&[kind.name.as_str(), outcome]).inc();
+}
+
+/// Returns the result of an attempt that doesn't count, and is repeated at `due`.
+fn snoozed(job: &Claimed, due: Due) -> Ended {
+    let mut context = job.context.clone();
+    context.tally.lost_in_a_row = 0;
+    context.has_snoozed = true;
+    let record = Record { errors: None, context, next: Some(due), hook: None };
+    Ended { change: Some(Change::Record(Arc::new(record))), error: None }
+}
+
+/// Returns the job that `on_failure` names, for a job that has failed permanently with `error`.
+fn failure_hook(kind: &Kind, payload: &str, context: &Context, error: &str) -> Option<NewJob> {
+    let name = kind.on_failure.as_ref()?;
+    let mut context = context.clone();
+    context.key = None;
+    context.unique = None;
+    context.failure = Some(error.to_owned());
+    Some(NewJob::of(name, payload.to_owned(), context, Due::After(0)))
 }
 
 /// Returns the number of a job's failed attempts. Older versions have only recorded their errors.
@@ -142,22 +191,23 @@ fn failures(job: &Claimed) -> usize {
     job.context.failures.max(job.notes.len())
 }
 
+/// Returns the argument of a job's handler.
+fn new_attempt(job: &Claimed, db: Db) -> Attempt {
+    Attempt {
+        id: job.lease.id.clone(),
+        number: job.attempt,
+        tick: job.context.tick,
+        failure: job.context.failure.clone(),
+        failures: failures(job),
+        payload: job.payload.clone(),
+        request: Current::get(),
+        db,
+    }
+}
+
 /// Calls the handler, and completes the job with it if the kind has a transaction.
 async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
-    let call = |db| {
-        let id = job.lease.id.clone();
-        let payload = job.payload.clone();
-        (kind.handler)(Attempt {
-            id,
-            number: job.attempt,
-            tick: job.context.tick,
-            failure: job.context.failure.clone(),
-            failures: failures(job),
-            payload,
-            request: Current::get(),
-            db,
-        })
-    };
+    let call = |db| (kind.handler)(new_attempt(job, db));
     if !kind.is_in_transaction {
         let mut work = call(store.db.neutral());
         let mut lapse = pin!(job.lease.lapse());
@@ -173,6 +223,7 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
         });
         return guarded.await;
     }
+
     // The job's row is locked last, so that a paused worker doesn't prevent a takeover.
     let work = |store: Store| async move {
         call(store.db.neutral()).await?;

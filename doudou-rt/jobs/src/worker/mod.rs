@@ -68,8 +68,9 @@ impl Worker {
     /// Adds the jobs of another worker.
     pub fn and(mut self, other: impl Into<Self>) -> Self {
         let other = other.into();
-        let first = self.traits.iter().max().unwrap_or(&0) + 1;
-        self.traits.extend(other.traits.iter().map(|number| first + number));
+        // Renumber the other worker's traits, so that they stay distinct from this one's.
+        let offset = self.traits.iter().max().unwrap_or(&0) + 1;
+        self.traits.extend(other.traits.iter().map(|number| offset + number));
         self.kinds.extend(other.kinds);
         #[cfg(feature = "topics")]
         self.subscriptions.extend(other.subscriptions);
@@ -139,14 +140,12 @@ impl Worker {
             if name.chars().count() > LONGEST_NAME {
                 return Err(refused(format!("a name may have {LONGEST_NAME} characters")));
             }
-            ticks.push(
-                schedule
-                    .as_ref()
-                    .map(|schedule| schedule.0.ticks())
-                    .transpose()
-                    .map_err(refused)?,
-            );
+            match schedule {
+                Some((rule, _)) => ticks.push(Some(rule.ticks().map_err(refused)?)),
+                None => ticks.push(None),
+            }
         }
+
         prepare(db).await?;
         let store = Store::of(&db.pool());
         Ok(Prepared {
@@ -195,20 +194,20 @@ impl Prepared {
         if self.store.db.is_closed() { &self.store } else { &self.own }
     }
 
-    /// Records the schedules.
+    /// Records the schedules, and retires those of kinds that were removed or no longer have one.
     pub(crate) async fn register(&self) -> Result<()> {
         let names: Vec<_> = self.worker.kinds().collect();
         let removed = self.store.removed_from(&names).await?;
-        let mut others: Vec<_> = removed.iter().map(String::as_str).collect();
+        let mut unscheduled: Vec<_> = removed.iter().map(String::as_str).collect();
         for (at, Kind { name, schedule, .. }) in self.kinds().iter().enumerate() {
             let Some((rule, missed)) = schedule else {
-                others.push(name);
+                unscheduled.push(name);
                 continue;
             };
             self.store.record_siblings(name, &self.worker.siblings(at)).await?;
             self.store.register(name, rule, *missed).await?;
         }
-        self.store.retire(&others).await
+        self.store.retire(&unscheduled).await
     }
 
     /// Returns the times at which each of these kinds next has work due.

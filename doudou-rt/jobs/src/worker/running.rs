@@ -67,7 +67,9 @@ impl Running {
     /// Stops claiming jobs, and waits for the running ones. After `grace`, it aborts those that
     /// still run, releases them to other workers, and returns their number.
     pub async fn stop(mut self, grace: Duration) -> usize {
-        let _ = self.stop.map(|stop| stop.send(grace));
+        if let Some(stop) = self.stop {
+            let _ = stop.send(grace);
+        }
         #[cfg(feature = "topics")]
         {
             self.following.shutdown().await;

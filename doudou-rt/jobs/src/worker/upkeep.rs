@@ -28,13 +28,16 @@ impl Prepared {
         let store = self.own();
         let outlook = self.outlook(at).await?;
         let now = outlook.now;
+
         // Each result is `true` if its task has more to do. A failed task doesn't stop the others.
         let mut results = Vec::new();
         if let (Some(schedule), Some(ticks)) = (&kind.schedule, &self.ticks[at])
             && (outlook.has_other_rule || upkeep.tick.is_none_or(|tick| tick <= now))
         {
-            let until = Box::pin(store.tick(&kind.name, schedule, ticks)).await;
-            results.push(until.map(|until| upkeep.tick = ticks.after(until)).map(|()| false));
+            match Box::pin(store.tick(&kind.name, schedule, ticks)).await {
+                Ok(until) => upkeep.tick = ticks.after(until),
+                Err(error) => results.push(Err(error)),
+            }
         }
         if outlook.is_due(outlook.schedule) {
             results.push(Box::pin(store.tick_stored(&kind.name)).await);
@@ -50,14 +53,18 @@ impl Prepared {
                 Box::pin(store.admit(&kind.name, kind.per_key, &mut upkeep.lines, now)).await,
             );
         }
-        if results.into_iter().collect::<Result<Vec<_>>>()?.contains(&true) {
+
+        let mut has_more = false;
+        for result in results {
+            has_more |= result?;
+        }
+        if has_more {
             return Ok(Some(now));
         }
-        let times = [upkeep.tick, outlook.upkeep(), (!upkeep.lines.is_empty()).then_some(now)];
-        Ok(times
-            .into_iter()
-            .flatten()
-            .map(|time| if time > now { time } else { now + RETRY })
-            .min())
+
+        let admission = if upkeep.lines.is_empty() { None } else { Some(now) };
+        let due_times = [upkeep.tick, outlook.upkeep(), admission].into_iter().flatten();
+        // Work that is still due may have met a locked row, so it is tried again after a delay.
+        Ok(due_times.map(|time| if time > now { time } else { now + RETRY }).min())
     }
 }

@@ -448,6 +448,7 @@ impl Builder {
         self.run(path.as_ref(), false)
     }
 
+    /// Runs the generator. `marked` says that the caller sets [`crate::handover::MARKER`].
     fn run(&self, path: &Path, marked: bool) -> Result<Output, Error> {
         stack::with_usual_size(|| generate::run(&self.settings, path, marked))
     }

@@ -48,11 +48,12 @@ pub(crate) fn package(name: Option<&str>) -> Package {
 pub(crate) fn report(result: Result<Diagnostics, Error>, call: &Location<'_>) {
     let diagnostics = match result {
         Ok(diagnostics) => diagnostics,
-        // These errors are in the generated code.
+        // These errors are in the generated code, so rustc reports them.
         Err(Error::Service(diagnostics)) => *diagnostics,
         Err(error) => {
             watch_cause(&error);
-            return print!("{}", script_error(&error.to_string(), call));
+            print!("{}", script_error(&error.to_string(), call));
+            return;
         }
     };
     println!("cargo::rustc-env={}=1", handover::MARKER);
@@ -80,9 +81,11 @@ fn watch(path: &Path) {
 /// costs only one more build.
 pub(crate) fn backdate(path: &Path) {
     let Some(script) = BuildScript::current() else { return };
-    let start = script.out_dir.with_file_name("invoked.timestamp");
-    let file = std::fs::File::options().write(true).open(path);
-    let _ = file.and_then(|file| file.set_modified(start.metadata()?.modified()?));
+    let Ok(file) = std::fs::File::options().write(true).open(path) else { return };
+    let timestamp = script.out_dir.with_file_name("invoked.timestamp");
+    if let Ok(start) = timestamp.metadata().and_then(|metadata| metadata.modified()) {
+        let _ = file.set_modified(start);
+    }
 }
 
 /// Watches the files that caused an error. Cargo reruns the script while one of them is missing.

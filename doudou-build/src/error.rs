@@ -93,9 +93,11 @@ impl Error {
 pub(crate) fn copy_command(from: &Path, to: &Path) -> String {
     // PowerShell understands this `cp` and `mkdir` too.
     let quote = |path: &Path| doudou_text::shell::quote(&path.to_string_lossy());
-    let missing = to.parent().filter(|dir| !dir.exists());
-    let mkdir = missing.map(|dir| format!("mkdir -p {}; ", quote(dir))).unwrap_or_default();
-    format!("{mkdir}cp {} {}", quote(from), quote(to))
+    let copy = format!("cp {} {}", quote(from), quote(to));
+    match to.parent() {
+        Some(dir) if !dir.exists() => format!("mkdir -p {}; {copy}", quote(dir)),
+        _ => copy,
+    }
 }
 
 impl fmt::Display for Error {
@@ -121,21 +123,31 @@ impl fmt::Display for Error {
                 write!(f, "{} can't be written: {source}", path.display())
             }
             Self::NoSuchType { name, generated, meant } => {
-                write!(f, "no type `{name}` is generated; the generated types are: {}", generated.join(", "))?;
-                meant.as_ref().map_or(Ok(()), |meant| write!(f, "; did you mean `{meant}`?"))
+                let generated = generated.join(", ");
+                write!(f, "no type `{name}` is generated; the generated types are: {generated}")?;
+                if let Some(meant) = meant {
+                    write!(f, "; did you mean `{meant}`?")?;
+                }
+                Ok(())
             }
             Self::YamlWithoutDocument => f.write_str(
                 "YAML output needs the OpenAPI document: in build.rs, remove `.openapi(false)` or `.yaml(true)`",
             ),
             Self::NothingToCompareWith { path, generated } => {
                 write!(f, "the baseline {} doesn't exist", path.display())?;
-                generated.iter().try_for_each(|generated| write!(f, ": create it with `{}`", copy_command(generated, path)))
+                if let Some(generated) = generated {
+                    write!(f, ": create it with `{}`", copy_command(generated, path))?;
+                }
+                Ok(())
             }
             Self::Compare { path, source } => {
                 write!(f, "can't compare with {}: {source}", path.display())
             }
             Self::Service(diagnostics) => diagnostics.fmt(f),
-            Self::Misnamed { path, meant } => write!(f, "there is no file `{}`: did you mean `{}`?", path.display(), meant.display()),
+            Self::Misnamed { path, meant } => {
+                let path = path.display();
+                write!(f, "there is no file `{path}`: did you mean `{}`?", meant.display())
+            }
             Self::InvalidOption { message } => write!(f, "build.rs: {message}"),
         }
     }

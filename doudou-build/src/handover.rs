@@ -22,8 +22,11 @@ pub(crate) const FILE: &str = "doudou-build.json";
 /// stops calling `compile`, which shows that the index is stale.
 pub(crate) const MARKER: &str = "DOUDOU_BUILD_INDEX";
 
-/// An error in a trait: line and column of its start and of its end, from 1, and its text.
-type TraitError = ([(usize, usize); 2], String);
+/// A line and a column, both from 1.
+type Position = (usize, usize);
+
+/// An error in a trait: the positions of its start and of its end, and its text.
+type TraitError = ([Position; 2], String);
 
 /// One generated service.
 #[derive(Debug, Clone)]
@@ -39,6 +42,12 @@ pub(crate) struct Entry {
     pub(crate) lints: Vec<String>,
     pub(crate) trait_name: String,
     pub(crate) errors: Vec<TraitError>,
+}
+
+impl Entry {
+    fn inclusion(&self) -> Inclusion {
+        Inclusion { file: self.output.clone(), lints: self.lints.clone() }
+    }
 }
 
 /// The contents of the index.
@@ -74,7 +83,8 @@ impl Index {
         let text = std::fs::read(out_dir.join(FILE)).unwrap_or_default();
         let (mut rows, history, marked): (Vec<_>, _, bool) =
             serde_json::from_slice(&text).unwrap_or_default();
-        if marked && std::env::var_os(MARKER).is_none() {
+        let is_stale = marked && std::env::var_os(MARKER).is_none();
+        if is_stale {
             rows.clear();
         }
         let entry = |(name, alias, source, output, lints, trait_name, errors)| Entry {
@@ -106,38 +116,49 @@ pub struct Inclusion {
 pub fn inclusion(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, String> {
     let stem = written.strip_suffix(".rs").unwrap_or(written);
     let call = format!("doudou_build::compile(\"{stem}.rs\");");
-    let out_dir = out_dir.ok_or_else(|| {
-        format!(
+    let Some(out_dir) = out_dir else {
+        return Err(format!(
             "this package has no build.rs to generate the service\n\
              help: create build.rs next to Cargo.toml with `fn main() {{ {call} }}`, \
              and add `doudou-build` to `[build-dependencies]`"
-        )
-    })?;
+        ));
+    };
+
     let Index { entries, history, .. } = Index::read(out_dir);
-    let include =
-        |entry: &Entry| Ok(Inclusion { file: entry.output.clone(), lints: entry.lints.clone() });
     let file = PathBuf::from(format!("{written}.rs"));
     if let Some(entry) = entries.iter().find(|entry| entry.output == file) {
-        return include(entry);
+        return Ok(entry.inclusion());
     }
     // The build script has written or moved this file itself.
     if !history.contains(written) && out_dir.join(&file).is_file() {
         return Ok(Inclusion { file, lints: Vec::new() });
     }
+
+    // The name may also be written as the path of the source file, such as `src/api/users/mod.rs`.
     let name = stem.trim_start_matches("src/").trim_end_matches("/mod").replace('/', "_");
-    let aliased: Vec<&Entry> = entries.iter().filter(|entry| entry.alias == name).collect();
-    let list = |entries: &[&Entry]| {
-        entries.iter().map(|entry| format!("{:?}", entry.name)).collect::<Vec<_>>().join(" or ")
-    };
-    let missing = format!("build.rs doesn't generate {written:?}\nhelp: add `{call}` to build.rs");
-    match (entries.iter().find(|entry| entry.name == name), &aliased[..]) {
-        (Some(entry), _) | (None, &[entry]) => include(entry),
-        (None, []) if entries.is_empty() => Err(missing),
-        (None, []) => {
-            Err(format!("{missing}, or write {}", list(&entries.iter().collect::<Vec<_>>())))
-        }
-        (None, _) => Err(format!("{written:?} is ambiguous\nhelp: write {}", list(&aliased))),
+    if let Some(entry) = entries.iter().find(|entry| entry.name == name) {
+        return Ok(entry.inclusion());
     }
+    let aliased: Vec<&Entry> = entries.iter().filter(|entry| entry.alias == name).collect();
+    if let [entry] = aliased[..] {
+        return Ok(entry.inclusion());
+    }
+    if !aliased.is_empty() {
+        return Err(format!("{written:?} is ambiguous\nhelp: write {}", list_names(&aliased)));
+    }
+
+    let missing = format!("build.rs doesn't generate {written:?}\nhelp: add `{call}` to build.rs");
+    if entries.is_empty() {
+        return Err(missing);
+    }
+    let generated: Vec<&Entry> = entries.iter().collect();
+    Err(format!("{missing}, or write {}", list_names(&generated)))
+}
+
+/// Lists the names of services as alternatives: `"a" or "b"`.
+fn list_names(entries: &[&Entry]) -> String {
+    let names: Vec<String> = entries.iter().map(|entry| format!("{:?}", entry.name)).collect();
+    names.join(" or ")
 }
 
 /// Whether a diagnostic points into the trait, where `#[service]` can underline it.
@@ -153,13 +174,14 @@ pub(crate) fn trait_error(diagnostics: &Diagnostics, error: &Diagnostic) -> Trai
     if let Some((span, label)) = &error.secondary {
         text.push_str(&format!(" ({label}: {})", diagnostics.locate(*span)));
     }
-    if !error.primary.1.is_empty() {
-        text.push_str(&format!(": {}", error.primary.1));
+    let (span, label) = &error.primary;
+    if !label.is_empty() {
+        text.push_str(&format!(": {label}"));
     }
     if let Some(help) = &error.help {
         text.push_str(&format!("\nhelp: {help}"));
     }
-    (diagnostics.ends(error.primary.0), text)
+    (diagnostics.ends(*span), text)
 }
 
 /// Returns the errors that the build script found in a trait, each with the tokens to underline.
@@ -173,24 +195,43 @@ pub fn take(out_dir: &Path, item: &ItemTrait) -> Vec<(TokenStream, String)> {
     let Some(entry) = Index::read(out_dir).entries.into_iter().find(is_about_item) else {
         return Vec::new();
     };
+
     let mut tokens = Vec::new();
     flatten(item.to_token_stream(), &mut tokens);
-    // If the file has changed since the build script ran, the trait's name is underlined.
-    let by = |end: fn(&Span) -> LineColumn| {
-        let positions = tokens.iter().rev().map(|token| (end(&token.span()), token));
-        positions.map(|(at, token)| ((at.line, at.column + 1), token)).collect::<BTreeMap<_, _>>()
-    };
-    let starts = by(Span::start);
-    let ends = by(Span::end);
-    // The first and the last token of a range are enough to underline it.
-    let between = |[start, end]: [(usize, usize); 2]| {
-        let first = *starts.get(&start)?;
-        Some([first, ends.get(&end).unwrap_or(&first)].into_iter().cloned().collect())
-    };
-    let underline = |ends| between(ends).unwrap_or_else(|| item.ident.to_token_stream());
-    entry.errors.into_iter().map(|(ends, text)| (underline(ends), text)).collect()
+    let by_start = index_tokens(&tokens, Span::start);
+    let by_end = index_tokens(&tokens, Span::end);
+
+    let mut errors = Vec::new();
+    for ([start, end], text) in entry.errors {
+        let underlined: TokenStream = match by_start.get(&start) {
+            // The first and the last token of a range are enough to underline it.
+            Some(&first) => {
+                let last = by_end.get(&end).copied().unwrap_or(first);
+                [first, last].into_iter().cloned().collect()
+            }
+            // If the file has changed since the build script ran, the trait's name is underlined.
+            None => item.ident.to_token_stream(),
+        };
+        errors.push((underlined, text));
+    }
+    errors
 }
 
+/// Indexes tokens by their start or by their end. Of several at one position, the first is kept.
+fn index_tokens(
+    tokens: &[TokenTree],
+    position_of: fn(&Span) -> LineColumn,
+) -> BTreeMap<Position, &TokenTree> {
+    let mut index = BTreeMap::new();
+    for token in tokens {
+        // `LineColumn` counts columns from 0.
+        let LineColumn { line, column } = position_of(&token.span());
+        index.entry((line, column + 1)).or_insert(token);
+    }
+    index
+}
+
+/// Adds the tokens at all depths to `tokens`. A group follows its contents.
 fn flatten(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
     for token in stream {
         if let TokenTree::Group(group) = &token {

@@ -97,14 +97,17 @@ impl Sources {
         self.watch(path);
         let file = self.files.len();
         self.files.push(content);
-        invalid.map_or(Ok(file), |bytes| Err(Unreadable::Encoding(Span::new(file, bytes))))
+        match invalid {
+            Some(bytes) => Err(Unreadable::Encoding(Span::new(file, bytes))),
+            None => Ok(file),
+        }
     }
 
     /// Reads a file on any thread. Returns `None` after an error, which [`read`](Self::read) will
     /// report.
     pub fn prefetch(&self, path: &Path) -> Option<Prefetched> {
         let (file, invalid) = self.open(path).ok()?;
-        invalid.is_none().then_some(Prefetched(file))
+        if invalid.is_none() { Some(Prefetched(file)) } else { None }
     }
 
     /// Keeps the files until they are [read](Self::read).
@@ -118,17 +121,17 @@ impl Sources {
             // The parser skips a byte order mark, so offsets must not count it.
             Ok(text) => (text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text), None),
             Err(error) => {
-                let good = error.utf8_error().valid_up_to();
+                let valid_end = error.utf8_error().valid_up_to();
                 let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
-                (text, Some(good..good + '\u{fffd}'.len_utf8()))
+                (text, Some(valid_end..valid_end + char::REPLACEMENT_CHARACTER.len_utf8()))
             }
         };
+
+        let mut lines = vec![0];
+        lines.extend(text.match_indices('\n').map(|(offset, _)| offset + 1));
         let name = self.relative(path);
-        let lines = [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        Ok((
-            File { path: path.to_owned(), name, has_keep: text.contains(KEEP), text, lines },
-            invalid,
-        ))
+        let file = File { path: path.to_owned(), name, has_keep: text.contains(KEEP), text, lines };
+        Ok((file, invalid))
     }
 
     /// Returns the first candidate that exists. If none does, watches all of them, so that the
@@ -188,8 +191,10 @@ impl Sources {
 
     /// Returns the comments `// doudou: keep` for a span's line.
     pub(crate) fn keep_comments(&self, span: Span) -> Vec<Comment<'_>> {
-        let file = self.files.get(span.file).filter(|file| file.has_keep);
-        file.map(|file| comments(&file.text, span.start)).unwrap_or_default()
+        match self.files.get(span.file) {
+            Some(file) if file.has_keep => comments(&file.text, span.start),
+            _ => Vec::new(),
+        }
     }
 
     /// Returns the name of a file for messages.
@@ -210,9 +215,10 @@ impl Sources {
     /// Returns the first line number and the bytes of a span's lines, with one line before them.
     pub(crate) fn lines_around(&self, span: Span) -> (usize, Range<usize>) {
         let Some(File { text, lines, .. }) = self.files.get(span.file) else { return (1, 0..0) };
-        let after = |offset| lines.partition_point(|begin| *begin <= offset);
-        let first = after(span.start).saturating_sub(2);
-        (first + 1, lines[first]..lines.get(after(span.end)).copied().unwrap_or(text.len()))
+        let next_line_index = |offset| lines.partition_point(|begin| *begin <= offset);
+        let first_index = next_line_index(span.start).saturating_sub(2);
+        let end = lines.get(next_line_index(span.end)).copied().unwrap_or(text.len());
+        (first_index + 1, lines[first_index]..end)
     }
 
     /// Returns the span between two positions: lines from 1, and columns in characters from 0.
@@ -220,10 +226,10 @@ impl Sources {
         let Some(File { text, lines, .. }) = self.files.get(file) else { return self.begin(file) };
         let [start, end] = ends.map(|(line, column)| {
             let begin = lines.get(line.saturating_sub(1) as usize).copied().unwrap_or(text.len());
-            text[begin..]
-                .char_indices()
-                .nth(column as usize)
-                .map_or(text.len(), |indexed_char| begin + indexed_char.0)
+            match text[begin..].char_indices().nth(column as usize) {
+                Some((offset, _)) => begin + offset,
+                None => text.len(),
+            }
         });
         Span { file, start, end }
     }
@@ -249,20 +255,23 @@ pub(crate) fn parse_rust(text: &str) -> syn::Result<syn::File> {
     }
 }
 
+/// Removes the carriage returns from all literals, and keeps the spans.
 fn without_returns(tokens: TokenStream) -> TokenStream {
-    let convert = |token: TokenTree| {
-        let span = token.span();
-        let mut converted = match &token {
-            TokenTree::Group(group) => {
-                Group::new(group.delimiter(), without_returns(group.stream())).into()
-            }
-            TokenTree::Literal(literal) => {
-                literal.to_string().replace('\r', "").parse().map_or(token, TokenTree::Literal)
-            }
-            _ => token,
-        };
-        converted.set_span(span);
-        converted
+    tokens.into_iter().map(token_without_returns).collect()
+}
+
+fn token_without_returns(token: TokenTree) -> TokenTree {
+    let span = token.span();
+    let mut converted = match &token {
+        TokenTree::Group(group) => {
+            TokenTree::Group(Group::new(group.delimiter(), without_returns(group.stream())))
+        }
+        TokenTree::Literal(literal) => {
+            let text = literal.to_string().replace('\r', "");
+            text.parse().map_or(token, TokenTree::Literal)
+        }
+        _ => token,
     };
-    tokens.into_iter().map(convert).collect()
+    converted.set_span(span);
+    converted
 }

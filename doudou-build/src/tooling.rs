@@ -283,10 +283,12 @@ pub fn has_envelope(
     success_code: &serde_json::Value,
     keys: (&str, Option<&str>, &str),
 ) -> bool {
-    service.envelope.as_ref().is_some_and(|own| {
-        own.success_code.to_json() == *success_code
-            && (&*own.code_key, own.message_key.as_deref(), &*own.data_key) == keys
-    })
+    let Some(envelope) = &service.envelope else { return false };
+    let (code_key, message_key, data_key) = keys;
+    envelope.success_code.to_json() == *success_code
+        && envelope.code_key == code_key
+        && envelope.message_key.as_deref() == message_key
+        && envelope.data_key == data_key
 }
 
 /// Returns the case of the parameters' names.

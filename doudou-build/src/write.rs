@@ -24,21 +24,26 @@ pub fn write_if_changed(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<b
         Some(_) => fs::canonicalize(path)?,
         None => path.to_owned(),
     };
+
     let number = NEXT.fetch_add(1, Ordering::Relaxed);
     let temporary = target.with_file_name(format!(".doudou-{}-{number}.part", std::process::id()));
-    let written = File::create(&temporary).and_then(|mut file| {
-        if let Some(metadata) = existing {
-            file.set_permissions(metadata.permissions())?;
-        }
-        file.write_all(contents)?;
-        drop(file);
-        fs::rename(&temporary, &target)
-    });
+    let permissions = existing.map(|metadata| metadata.permissions());
+    let written =
+        create(&temporary, contents, permissions).and_then(|()| fs::rename(&temporary, &target));
     if written.is_err() {
         // The temporary file may never have been created.
         let _ = fs::remove_file(&temporary);
     }
     written.map(|()| true)
+}
+
+/// Creates a file, and closes it. The permissions are set before the contents are written.
+fn create(path: &Path, contents: &[u8], permissions: Option<fs::Permissions>) -> io::Result<()> {
+    let mut file = File::create(path)?;
+    if let Some(permissions) = permissions {
+        file.set_permissions(permissions)?;
+    }
+    file.write_all(contents)
 }
 
 #[cfg(test)]

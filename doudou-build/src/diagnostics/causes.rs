@@ -1,4 +1,4 @@
-//! Shows the warnings that have one cause as one.
+//! Merges the warnings that have the same cause into one warning.
 
 use std::collections::HashMap;
 
@@ -15,7 +15,7 @@ impl Diagnostics {
     pub fn warnings_by_cause(&self) -> Vec<Diagnostic> {
         let mut groups: Vec<Vec<&Diagnostic>> = Vec::new();
         let mut positions = HashMap::new();
-        for warning in self.iter().filter(|found| found.severity == Severity::Warning) {
+        for warning in self.iter().filter(|diagnostic| diagnostic.severity == Severity::Warning) {
             let cause = (&warning.message, &warning.help);
             let position = *positions.entry(cause).or_insert(groups.len());
             if position == groups.len() {
@@ -26,6 +26,7 @@ impl Diagnostics {
         groups.iter().map(|group| self.folded(group[0], &group[1..])).collect()
     }
 
+    /// Returns the `first` warning, with the count and the places of the `others` in its message.
     fn folded(&self, first: &Diagnostic, others: &[&Diagnostic]) -> Diagnostic {
         let mut warning = first.clone();
         if others.is_empty() {

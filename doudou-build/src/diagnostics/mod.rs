@@ -167,10 +167,9 @@ impl Diagnostics {
     /// Lists the errors that only the build script reports.
     #[doc(hidden)]
     pub fn for_build(&self) -> impl Iterator<Item = &Diagnostic> {
-        let ours = |diagnostic: &&Diagnostic| {
+        self.iter().filter(|diagnostic| {
             diagnostic.reporter == Reporter::Build && diagnostic.severity == Severity::Error
-        };
-        self.iter().filter(ours)
+        })
     }
 
     /// Whether any diagnostic is an error.
@@ -209,38 +208,53 @@ impl Diagnostics {
             Severity::Warning => Level::WARNING,
         };
         let mut elements = self.snippets(diagnostic);
-        elements.extend(diagnostic.help.as_deref().map(|help| Level::HELP.message(help).into()));
+        if let Some(help) = diagnostic.help.as_deref() {
+            elements.push(Level::HELP.message(help).into());
+        }
         renderer.render(&[level.primary_title(&*diagnostic.message).elements(elements)])
     }
 
+    /// Quotes the source of a diagnostic. Two spans share a snippet if they are near each other.
     fn snippets<'a>(&'a self, diagnostic: &'a Diagnostic) -> Vec<Element<'a>> {
         /// Maximum distance in bytes between the two spans of one snippet.
         const NEARBY: usize = 2_000;
-        let primary = (AnnotationKind::Primary, &diagnostic.primary);
-        let Some(other) = &diagnostic.secondary else { return vec![self.snippet(&[primary])] };
-        let span = diagnostic.primary.0;
-        let context = (AnnotationKind::Context, other);
-        if other.0.file == span.file && other.0.start.abs_diff(span.start) <= NEARBY {
+
+        let (span, label) = &diagnostic.primary;
+        let primary = Mark { kind: AnnotationKind::Primary, span: *span, label };
+        let Some((other, label)) = &diagnostic.secondary else {
+            return vec![self.snippet(&[primary])];
+        };
+        let context = Mark { kind: AnnotationKind::Context, span: *other, label };
+        if other.file == span.file && other.start.abs_diff(span.start) <= NEARBY {
             return vec![self.snippet(&[primary, context])];
         }
         vec![self.snippet(&[primary]), self.snippet(&[context])]
     }
 
-    /// Quotes the lines of spans in one file. The renderer's time depends on the length of its text.
-    fn snippet<'a>(&'a self, marks: &[(AnnotationKind, &'a (Span, String))]) -> Element<'a> {
-        let whole = marks.iter().fold(marks[0].1.0, |all, (_, (span, _))| Span {
-            start: all.start.min(span.start),
-            end: all.end.max(span.end),
-            ..all
-        });
+    /// Quotes the lines of one or more marks in one file. The renderer gets only these lines,
+    /// because its time depends on the length of its text.
+    fn snippet<'a>(&'a self, marks: &[Mark<'a>]) -> Element<'a> {
+        let mut whole = marks[0].span;
+        for mark in marks {
+            whole.start = whole.start.min(mark.span.start);
+            whole.end = whole.end.max(mark.span.end);
+        }
+
         let (line, bytes) = self.sources.lines_around(whole);
-        let annotations = marks.iter().map(|(kind, (span, label))| {
-            let label = Some(&**label).filter(|label| !label.is_empty());
-            kind.span(span.start - bytes.start..span.end - bytes.start).label(label)
+        let annotations = marks.iter().map(|mark| {
+            let label = if mark.label.is_empty() { None } else { Some(mark.label) };
+            mark.kind.span(mark.span.start - bytes.start..mark.span.end - bytes.start).label(label)
         });
         let snippet = Snippet::source(&self.sources.text(whole.file)[bytes.clone()]);
         snippet.line_start(line).path(self.sources.name(whole.file)).annotations(annotations).into()
     }
+}
+
+/// A span to underline in a snippet, with its label.
+struct Mark<'a> {
+    kind: AnnotationKind,
+    span: Span,
+    label: &'a str,
 }
 
 /// Renders all diagnostics, separated by empty lines.

@@ -62,21 +62,26 @@ pub fn to_openapi(mut document: Value) -> Result<Value, DocumentError> {
     sections::inline(&mut document);
     // YAML reads an unquoted version as a number.
     for pointer in ["/openapi", "/swagger", "/info/version"] {
-        if let Some(version) = document.pointer_mut(pointer).filter(|version| version.is_number()) {
+        if let Some(version) = document.pointer_mut(pointer)
+            && version.is_number()
+        {
             *version = version.to_string().into();
         }
     }
-    let is_supported = |version: &str| {
-        matches!(version.split('.').collect::<Vec<_>>()[..], ["3", "0" | "1" | "2", ..])
-    };
+
     match (document["openapi"].as_str(), document["swagger"].as_str()) {
-        (Some(version), _) if is_supported(version) => {
+        (Some(version), _) if is_supported_openapi(version) => {
             schemes::infer(&mut document);
             Ok(document)
         }
         (None, Some("2" | "2.0" | "2.0.0")) => Ok(swagger::convert(&document)),
         (openapi, swagger) => Err(DocumentError::Version(openapi.or(swagger).map(str::to_owned))),
     }
+}
+
+fn is_supported_openapi(version: &str) -> bool {
+    let numbers: Vec<&str> = version.split('.').collect();
+    matches!(numbers[..], ["3", "0" | "1" | "2", ..])
 }
 
 fn decode(bytes: &[u8]) -> Result<String, String> {
@@ -97,16 +102,25 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
 pub fn read_value(bytes: &[u8]) -> Result<Value, DocumentError> {
     let text = decode(bytes).map_err(DocumentError::Unreadable)?;
     let text = text.trim_start_matches('\u{feff}');
-    let first =
-        |all: Vec<Value>| all.into_iter().find(|document| !document.is_null()).unwrap_or_default();
-    let yaml = || yaml_documents(text).map(first);
-    if text.trim_start().starts_with(['{', '[']) {
-        // YAML's flow style starts in the same way, but has no quotes around the first key.
-        let is_quoted = text.trim_start()[1..].trim_start().starts_with('"');
-        return serde_json::from_str(text).or_else(|error| {
-            let flow = if is_quoted { None } else { yaml().ok() };
-            flow.ok_or(DocumentError::Json(error))
-        });
+    let Some(after_bracket) = text.trim_start().strip_prefix(['{', '[']) else {
+        return first_yaml_document(text)
+            .map_err(|error| DocumentError::Unreadable(format!("invalid YAML: {error}")));
+    };
+    let json_error = match serde_json::from_str(text) {
+        Ok(value) => return Ok(value),
+        Err(error) => error,
+    };
+
+    // YAML's flow style starts in the same way, but has no quotes around the first key.
+    let is_quoted = after_bracket.trim_start().starts_with('"');
+    if !is_quoted && let Ok(value) = first_yaml_document(text) {
+        return Ok(value);
     }
-    yaml().map_err(|error| DocumentError::Unreadable(format!("invalid YAML: {error}")))
+    Err(DocumentError::Json(json_error))
+}
+
+/// Returns the first document of a YAML text that isn't empty, or else `null`.
+fn first_yaml_document(text: &str) -> Result<Value, String> {
+    let documents = yaml_documents(text)?;
+    Ok(documents.into_iter().find(|document| !document.is_null()).unwrap_or_default())
 }

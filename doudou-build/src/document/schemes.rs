@@ -6,29 +6,41 @@ use serde_json::{Map, Value, json};
 /// Makes an undeclared scheme such as `sessionToken` the API key in the header `X-Session-Token`,
 /// if an operation that requires it has that parameter. Such a scheme has `x-inferred`.
 pub(super) fn infer(document: &mut Value) {
-    let bare = |name: &str| name.replace(['-', '_'], "").to_lowercase();
-    let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let mut found = Map::new();
-    let paths = document["paths"].as_object().into_iter().flat_map(Map::values);
-    for operation in paths.filter_map(Value::as_object).flat_map(Map::values) {
-        let security = items(&operation["security"]);
-        let names = security.iter().filter_map(Value::as_object).flat_map(Map::keys);
-        for name in names.filter(|name| document["components"]["securitySchemes"][name].is_null()) {
-            let is_key = |parameter: &Value| {
-                let header = bare(parameter["name"].as_str().unwrap_or_default());
-                parameter["in"] == "header"
-                    && [bare(name), format!("x{}", bare(name))].contains(&header)
-            };
-            if let Some(header) = items(&operation["parameters"]).into_iter().find(is_key) {
+    let declared = &document["components"]["securitySchemes"];
+    let mut inferred = Map::new();
+    let path_items = document["paths"].as_object().into_iter().flat_map(Map::values);
+    for operation in path_items.filter_map(Value::as_object).flat_map(Map::values) {
+        let requirements = operation["security"].as_array().into_iter().flatten();
+        for name in requirements.filter_map(Value::as_object).flat_map(Map::keys) {
+            if declared[name].is_null()
+                && let Some(header) = header_of_scheme(operation, name)
+            {
                 let scheme = json!({"type": "apiKey", "in": "header", "name": header["name"], "x-inferred": true});
-                found.insert(name.clone(), scheme);
+                inferred.insert(name.clone(), scheme);
             }
         }
     }
-    let is_open = |value: &Value| value.is_object() || value.is_null();
-    if is_open(&document["components"]) && is_open(&document["components"]["securitySchemes"]) {
-        for (name, scheme) in found {
+
+    // Assigning a member of any other value would panic.
+    let takes_members = |value: &Value| value.is_object() || value.is_null();
+    if takes_members(&document["components"]) && takes_members(declared) {
+        for (name, scheme) in inferred {
             document["components"]["securitySchemes"][name] = scheme;
         }
     }
+}
+
+/// Finds the header parameter that has the name of a scheme, with or without the prefix `X-`.
+fn header_of_scheme<'a>(operation: &'a Value, scheme: &str) -> Option<&'a Value> {
+    let scheme = normalised(scheme);
+    operation["parameters"].as_array()?.iter().find(|parameter| {
+        let name = normalised(parameter["name"].as_str().unwrap_or_default());
+        let is_namesake = name == scheme || name.strip_prefix('x') == Some(scheme.as_str());
+        parameter["in"] == "header" && is_namesake
+    })
+}
+
+/// Returns a name in lower case and without separators.
+fn normalised(name: &str) -> String {
+    name.replace(['-', '_'], "").to_lowercase()
 }

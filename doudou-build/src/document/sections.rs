@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 /// Maximum number of passes. Each one resolves the sections within those of the one before.
 const MAX_PASSES: usize = 12;
 
-/// Maximum bytes of JSON that are copied. It ends sections that contain themselves.
+/// Maximum bytes of JSON that are copied. A section that contains itself would grow at each pass.
 const MAX_COPIED: usize = 64 << 20;
 
 const VERBS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "patch", "trace"];
@@ -36,6 +36,7 @@ enum Role {
 }
 
 impl Role {
+    /// Returns the role of the member `key`, or `None` if that member needn't be searched.
     fn of_member(self, key: &str) -> Option<Self> {
         Some(match (self, key) {
             (Self::All(Self::PathItem), _) if key.starts_with("x-") => return None,
@@ -70,74 +71,90 @@ impl Role {
     }
 }
 
+/// Replaces each reference in a place that takes none by its target.
 pub(super) fn inline(document: &mut Value) {
     let is_swagger = document.get("swagger").is_some();
     let mut budget = MAX_COPIED;
     for _ in 0..MAX_PASSES {
-        let Found { sections, schemas } = Found::in_document(document, is_swagger, &mut budget);
+        let References { sections, schemas } = References::find(document, is_swagger, &mut budget);
         if sections.is_empty() {
-            return move_to_definitions(document, schemas);
+            move_to_definitions(document, schemas);
+            return;
         }
         for (pointer, section) in sections {
-            document
-                .pointer_mut(&pointer)
-                .into_iter()
-                .for_each(|target| target.clone_from(&section));
+            if let Some(reference) = document.pointer_mut(&pointer) {
+                *reference = section;
+            }
         }
     }
 }
 
+/// The references that one pass must change.
 #[derive(Default)]
-struct Found {
+struct References {
     /// The pointers of references, each with its replacement.
     sections: Vec<(String, Value)>,
     /// In Swagger 2: the pointers of references to schemas outside of `definitions`, by target.
     schemas: BTreeMap<String, Vec<String>>,
 }
 
-impl Found {
-    fn in_document(document: &Value, is_swagger: bool, budget: &mut usize) -> Self {
-        let mut found = Self::default();
+impl References {
+    /// Searches a document. The size of each replacement is subtracted from `budget`, and the
+    /// search ends when that is used up.
+    fn find(document: &Value, is_swagger: bool, budget: &mut usize) -> Self {
+        let mut references = Self::default();
         let mut seen = HashSet::new();
         let mut pending = vec![(String::new(), document, Role::Root)];
         while let Some((pointer, value, role)) = pending.pop() {
-            if let Some((to, target)) = target(document, value) {
-                let is_in = |section: &str| {
-                    to.strip_prefix(section).is_some_and(|name| !name.contains('/'))
-                };
-                let stays = match role {
-                    Role::Message if is_swagger => is_in("/parameters/") || is_in("/responses/"),
-                    Role::Root | Role::Schema | Role::Message => true,
-                    Role::PathItem => !is_swagger && members(value).count() == 1,
-                    _ => false,
-                };
-                if !stays {
+            if let Some((target_pointer, target)) = target(document, value) {
+                if !may_stay(value, &target_pointer, role, is_swagger) {
                     let section = replacement(value, target, role);
                     *budget = budget.saturating_sub(section.to_string().len());
-                    found.sections.extend((*budget > 0).then_some((pointer, section)));
                     if *budget == 0 {
                         break;
                     }
+                    references.sections.push((pointer, section));
                     continue;
                 }
-                if is_swagger && role == Role::Schema && !to.starts_with("/definitions/") {
-                    found.schemas.entry(to.clone()).or_default().push(pointer.clone());
+                if is_swagger
+                    && role == Role::Schema
+                    && !target_pointer.starts_with("/definitions/")
+                {
+                    let uses = references.schemas.entry(target_pointer.clone()).or_default();
+                    uses.push(pointer.clone());
                 }
                 if seen.insert((std::ptr::from_ref(target), role)) {
-                    pending.push((to, target, role));
+                    pending.push((target_pointer, target, role));
                 }
             }
+
             for (key, member) in members(value) {
-                let role = role.of_member(key);
-                pending
-                    .extend(role.map(|role| (format!("{pointer}/{}", escaped(key)), member, role)));
+                if let Some(member_role) = role.of_member(key) {
+                    pending.push((format!("{pointer}/{}", escaped(key)), member, member_role));
+                }
             }
-            if let (Role::All(role), Value::Array(items)) = (role, value) {
-                let items = items.iter().enumerate();
-                pending.extend(items.map(|(at, item)| (format!("{pointer}/{at}"), item, *role)));
+            if let (Role::All(item_role), Value::Array(items)) = (role, value) {
+                for (index, item) in items.iter().enumerate() {
+                    pending.push((format!("{pointer}/{index}"), item, *item_role));
+                }
             }
         }
-        found
+        references
+    }
+}
+
+/// Whether a reference to the JSON pointer `target` may stay in a place with this role.
+fn may_stay(reference: &Value, target: &str, role: Role, is_swagger: bool) -> bool {
+    let is_in =
+        |section: &str| target.strip_prefix(section).is_some_and(|name| !name.contains('/'));
+    match role {
+        Role::Message if is_swagger => is_in("/parameters/") || is_in("/responses/"),
+        Role::Root | Role::Schema | Role::Message => true,
+        Role::PathItem => {
+            let has_siblings = members(reference).count() > 1;
+            !is_swagger && !has_siblings
+        }
+        _ => false,
     }
 }
 
@@ -158,7 +175,7 @@ fn replacement(reference: &Value, target: &Value, role: Role) -> Value {
         section = members(target).map(|(key, _)| (key, link(key))).collect();
     }
     if let Value::Object(section) = &mut section {
-        let siblings = members(reference).filter(|member| member.0 != "$ref");
+        let siblings = members(reference).filter(|(key, _)| *key != "$ref");
         section.extend(siblings.map(|(key, value)| (key.to_owned(), value.clone())));
     }
     section
@@ -167,7 +184,7 @@ fn replacement(reference: &Value, target: &Value, role: Role) -> Value {
 /// Copies schemas to `definitions`, and makes the references point there.
 fn move_to_definitions(document: &mut Value, schemas: BTreeMap<String, Vec<String>>) {
     let mut taken: HashSet<_> =
-        members(&document["definitions"]).map(|definition| escaped(definition.0)).collect();
+        members(&document["definitions"]).map(|(name, _)| escaped(name)).collect();
     let mut moved = Vec::new();
     for (target, uses) in schemas {
         // A definition that only refers to the schema gives it its name.
@@ -175,20 +192,19 @@ fn move_to_definitions(document: &mut Value, schemas: BTreeMap<String, Vec<Strin
             .iter()
             .filter_map(|pointer| pointer.strip_prefix("/definitions/"))
             .find(|name| !name.contains('/'));
-        let mut names = (1..).map(|count| match (schema_name(&target), count) {
-            (name, 1) => escaped(&name),
-            (name, _) => format!("{}{count}", escaped(&name)),
-        });
-        let name =
-            alias.map(str::to_owned).or_else(|| names.find(|name| taken.insert(name.clone())));
-        let name = name.unwrap_or_default();
+        let name = match alias {
+            Some(alias) => alias.to_owned(),
+            None => claim_name(&escaped(&schema_name(&target)), &mut taken),
+        };
         for pointer in &uses {
             if let Some(reference) = document.pointer_mut(&format!("{pointer}/$ref")) {
                 *reference = format!("#/definitions/{}", name.replace('%', "%25")).into();
             }
         }
-        moved.push((name.replace("~1", "/").replace("~0", "~"), target));
+        moved.push((unescaped(&name), target));
     }
+
+    // The schemas are copied only now, so that the references within them are the new ones.
     for (name, target) in moved {
         let schema = document.pointer(&target).cloned().unwrap_or_default();
         if !document["definitions"].is_object() {
@@ -198,27 +214,52 @@ fn move_to_definitions(document: &mut Value, schemas: BTreeMap<String, Vec<Strin
     }
 }
 
-/// Returns the name of the schema at a JSON pointer: the last part that is more than a word such as
-/// `index`, without a file's extension.
-pub fn schema_name(pointer: &str) -> String {
-    let path = pointer.replace("~1", "/");
-    let mut parts = path.rsplit('/').map(|part| {
-        let stem =
-            [".json", ".yaml", ".yml"].iter().find_map(|extension| part.strip_suffix(extension));
-        (stem.unwrap_or(part), stem.is_some())
-    });
-    let (last, is_file) = parts.next().unwrap_or_default();
-    let folder =
-        parts.next().map(|part| part.0).filter(|folder| !["x-files", ".."].contains(folder));
-    folder.filter(|_| is_file && ["index", "schema"].contains(&last)).unwrap_or(last).to_owned()
+/// Adds a name to `taken` and returns it: `base`, or else `base2`, `base3` and so on.
+fn claim_name(base: &str, taken: &mut HashSet<String>) -> String {
+    let mut name = base.to_owned();
+    let mut count = 1;
+    while !taken.insert(name.clone()) {
+        count += 1;
+        name = format!("{base}{count}");
+    }
+    name
 }
 
+/// Returns the name of the schema at a JSON pointer: its last part, without a file's extension. A
+/// file that is named `index` or `schema` gets the name of its folder.
+pub fn schema_name(pointer: &str) -> String {
+    let path = pointer.replace("~1", "/");
+    let mut parts = path.rsplit('/');
+    let last = parts.next().unwrap_or_default();
+    let Some(stem) = file_stem(last) else { return last.to_owned() };
+
+    if matches!(stem, "index" | "schema")
+        && let Some(parent) = parts.next()
+    {
+        let folder = file_stem(parent).unwrap_or(parent);
+        if !matches!(folder, "x-files" | "..") {
+            return folder.to_owned();
+        }
+    }
+    stem.to_owned()
+}
+
+/// Removes the extension from the name of a JSON or YAML file. Returns `None` for any other name.
+fn file_stem(name: &str) -> Option<&str> {
+    [".json", ".yaml", ".yml"].iter().find_map(|extension| name.strip_suffix(extension))
+}
+
+/// Escapes a key for a JSON pointer (RFC 6901 §3).
 fn escaped(key: &str) -> String {
     if key.bytes().any(|byte| byte == b'~' || byte == b'/') {
         key.replace('~', "~0").replace('/', "~1")
     } else {
         key.to_owned()
     }
+}
+
+fn unescaped(key: &str) -> String {
+    key.replace("~1", "/").replace("~0", "~")
 }
 
 fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
@@ -236,10 +277,15 @@ pub(crate) fn percent_decoded(text: &str) -> String {
         let digits = tail.first_chunk::<2>().filter(|pair| pair.iter().all(u8::is_ascii_hexdigit));
         let digits = digits.and_then(|pair| std::str::from_utf8(pair).ok());
         let decoded = digits.and_then(|pair| u8::from_str_radix(pair, 16).ok());
-        (rest, _) = match decoded.filter(|_| *first == b'%') {
-            Some(byte) => (&tail[2..], bytes.push(byte)),
-            None => (tail, bytes.push(*first)),
-        };
+        if *first == b'%'
+            && let Some(byte) = decoded
+        {
+            bytes.push(byte);
+            rest = &tail[2..];
+        } else {
+            bytes.push(*first);
+            rest = tail;
+        }
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -8,6 +8,7 @@ mod settings;
 mod shared;
 pub(crate) mod typescript;
 
+use std::borrow::Cow;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -20,7 +21,7 @@ use crate::diagnostics::{Diagnostic, Diagnostics, Reporter, Severity};
 use crate::emit::{self, FileNames, Products, frame};
 use crate::error::{Error, copy_command};
 use crate::handover::{self, Entry};
-use crate::model::Service;
+use crate::model::{ErrorDef, Service};
 use crate::parse::modules::{GeneratedFile, ModuleId, Modules};
 use crate::project::{Lints, Located, Locator, Manifest, check_edition, has_edition};
 use crate::{cargo, check, parse};
@@ -54,9 +55,13 @@ impl Output {
 pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Output, Error> {
     settings.check()?;
     let paths = Paths::new(settings, path)?;
-    let script = cargo::BuildScript::current().filter(|_| settings.package.is_none());
-    let package = script.as_ref().map(|script| &script.package).or(settings.package.as_ref());
-    let manifest = Manifest::read(package.unwrap_or(&paths.root));
+    let script = if settings.is_own_build() { cargo::BuildScript::current() } else { None };
+    let package_dir = match &script {
+        Some(script) => &script.package,
+        None => settings.package.as_ref().unwrap_or(&paths.root),
+    };
+    let manifest = Manifest::read(package_dir);
+
     let locator = Locator {
         manifest: &manifest,
         root: &paths.root,
@@ -70,48 +75,32 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         extern_types: settings.options.externs.keys().map(|path| path.replace("r#", "")).collect(),
     };
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
-    let Products { server, client, mock, .. } = settings.products;
-    let sides = check::Sides { server, client, mock };
-    let dependencies = manifest.dependency_identifiers();
-    let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
-    let mut missing_features = vec![("bigdecimal", "serde"), ("time", "serde-human-readable")];
-    missing_features.retain(|(package, feature)| {
-        !manifest.features_of(package).iter().any(|own| own.starts_with(feature))
-    });
-    let options = parse::Options {
-        server,
-        client,
-        omits_garde,
-        has_edition: has_edition(&manifest.dir),
-        has_logins: manifest.features_of("doudou-rt").iter().any(|feature| feature == "logins"),
-        missing_features,
-        dependencies,
-        ..settings.options.clone()
-    };
-    // Both sides of a shared contract must give it one name.
-    let home = paths.source.ancestors().find(|folder| folder.join("Cargo.toml").is_file());
-    let home = home.filter(|folder| *folder != manifest.dir).map(Manifest::read);
+    let options = parse_options(settings, &manifest)?;
+    // Both sides of a shared contract must give it one name: that of the package with its source.
+    let source_manifest = other_manifest(&paths.source, &manifest);
     let (mut modules, mut service) = match module {
-        Some(module) => parse::parse(
-            modules,
-            module,
-            cargo::package(home.as_ref().unwrap_or(&manifest).name()),
-            &options,
-        ),
+        Some(module) => {
+            let package = cargo::package(source_manifest.as_ref().unwrap_or(&manifest).name());
+            parse::parse(modules, module, package, &options)
+        }
         None => (modules, None),
     };
+
     for name in &settings.harmless_macros {
-        modules.diagnostics.retain(|found| !found.is_of_macro(name));
+        modules.diagnostics.retain(|diagnostic| !diagnostic.is_of_macro(name));
     }
     modules.diagnostics.extend(check_edition(&manifest.dir, &mut modules.sources));
+    let mut products = None;
     if let Some(service) = &mut service {
+        let Products { server, client, mock, .. } = settings.products;
+        let sides = check::Sides { server, client, mock };
         let is_client_used = || !server || foreign || modules.mentions(&emit::client_name(service));
-        let found = check::check(service, sides, is_client_used);
-        modules.diagnostics.extend(found);
+        let diagnostics = check::check(service, sides, is_client_used);
+        modules.diagnostics.extend(diagnostics);
         check::omit_uncompilable(service, sides);
+        products = Some(settings.checked_products(service)?);
     }
-    let products =
-        service.as_ref().map(|service| settings.checked_products(service)).transpose()?;
+
     let run = Run {
         settings,
         products: products.as_ref().unwrap_or(&settings.products),
@@ -125,24 +114,30 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         forbidden: modules.forbidden.clone(),
     };
     let compared = run.compare(service.as_ref(), &mut modules);
-    let rpcs =
-        service.as_mut().map_or(Ok(None), |service| run.write_proto(service, &mut modules))?;
-    let code = service
-        .as_ref()
-        .zip(module)
-        .map(|(service, module)| run.code(service, rpcs, &mut modules, module));
+    let rpcs = match &mut service {
+        Some(service) => run.write_proto(service, &mut modules)?,
+        None => None,
+    };
+    let code = match (&service, module) {
+        (Some(service), Some(module)) => Some(run.code(service, rpcs, &mut modules, module)),
+        _ => None,
+    };
     let typescript = run.write_typescript(service.as_ref(), &mut modules);
+
     let broken = modules.broken;
     // Builds with other features write the same files, and cargo must then run this script again.
     let is_shared = run.is_outside() && modules.sources.mention_features();
     let mut diagnostics = finish(modules, &paths);
     let mut files = run.write(service.as_ref().zip(code), broken, &diagnostics)?;
-    for (path, changed) in files.iter().filter(|_| is_shared) {
-        diagnostics.sources.watch(path);
-        if *changed {
-            cargo::backdate(path);
+    if is_shared {
+        for (path, changed) in &files {
+            diagnostics.sources.watch(path);
+            if *changed {
+                cargo::backdate(path);
+            }
         }
     }
+
     // Reported only now, because the message may refer to the document that was just written.
     compared?;
     files.extend(typescript?);
@@ -151,6 +146,33 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     }
     let inputs = diagnostics.watched().map(Path::to_owned).collect();
     Ok(Output { service, diagnostics, inputs, files })
+}
+
+/// Returns the builder's options for the parser, completed with the facts from the manifest.
+fn parse_options(settings: &Settings, manifest: &Manifest) -> Result<parse::Options, Error> {
+    let Products { server, client, .. } = settings.products;
+    let dependencies = manifest.dependency_identifiers();
+    let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
+    let mut missing_features = vec![("bigdecimal", "serde"), ("time", "serde-human-readable")];
+    missing_features.retain(|(package, feature)| {
+        !manifest.features_of(package).iter().any(|enabled| enabled.starts_with(feature))
+    });
+    Ok(parse::Options {
+        server,
+        client,
+        omits_garde,
+        has_edition: has_edition(&manifest.dir),
+        has_logins: manifest.features_of("doudou-rt").iter().any(|feature| feature == "logins"),
+        missing_features,
+        dependencies,
+        ..settings.options.clone()
+    })
+}
+
+/// Reads the manifest of the package that contains `source`, unless that is `manifest` itself.
+fn other_manifest(source: &Path, manifest: &Manifest) -> Option<Manifest> {
+    let folder = source.ancestors().find(|folder| folder.join("Cargo.toml").is_file())?;
+    if folder == manifest.dir { None } else { Some(Manifest::read(folder)) }
 }
 
 fn has_errors(modules: &Modules) -> bool {
@@ -171,14 +193,34 @@ fn finish(mut modules: Modules, paths: &Paths) -> Diagnostics {
     Diagnostics::new(modules.sources, modules.diagnostics)
 }
 
+/// Returns the service with full paths in the links of its methods' doc comments. `service` itself
+/// isn't changed, because the document keeps the links as they are written.
+fn with_qualified_links<'a>(
+    service: &'a Service,
+    modules: &mut Modules,
+    module: ModuleId,
+) -> Cow<'a, Service> {
+    let mut linked = Cow::Borrowed(service);
+    for (index, method) in service.methods.iter().enumerate() {
+        if method.docs.contains('[') {
+            linked.to_mut().methods[index].docs =
+                parse::links::qualify(&method.docs, modules, module);
+        }
+    }
+    linked
+}
+
 /// The facts that the steps after parsing need.
 struct Run<'a> {
     settings: &'a Settings,
     products: &'a Products,
     paths: &'a Paths,
     script: Option<cargo::BuildScript>,
+    /// Whether the caller sets [`handover::MARKER`].
     marked: bool,
+    /// Whether the source file is compiled in another crate than the generated code.
     foreign: bool,
+    /// An error message if no `mod` item declares the source file.
     undeclared: Option<String>,
     /// The name of the runtime if the package renames it.
     runtime: Option<String>,
@@ -206,7 +248,7 @@ impl Run<'_> {
         manifest.starts_with("# THIS FILE IS AUTOMATICALLY GENERATED BY CARGO")
     }
 
-    /// `Settings::check` has refused `.proto(…)`.
+    /// Writes nothing. Without the feature, `Settings::check` refuses a run that needs the file.
     #[cfg(not(feature = "grpc"))]
     fn write_proto(&self, _: &mut Service, _: &mut Modules) -> Result<Option<String>, Error> {
         Ok(None)
@@ -214,7 +256,7 @@ impl Run<'_> {
 
     /// Returns the path of `compatible_with`, if this is the package's own build.
     fn baseline(&self) -> Option<&Path> {
-        self.settings.compatible_with.as_deref().filter(|_| self.settings.package.is_none())
+        if self.settings.is_own_build() { self.settings.compatible_with.as_deref() } else { None }
     }
 
     /// Reports the changes that break the clients of the baseline document.
@@ -223,7 +265,11 @@ impl Run<'_> {
         let path = self.paths.root.join(baseline);
         let generated = self.paths.output(DOCUMENT);
         modules.sources.watch(&path);
-        let Some(service) = service.filter(|_| !has_errors(modules)) else { return Ok(()) };
+        let Some(service) = service else { return Ok(()) };
+        if has_errors(modules) {
+            return Ok(());
+        }
+
         let old = match std::fs::read(&path) {
             Ok(old) => old,
             Err(source) if source.kind() == io::ErrorKind::NotFound => {
@@ -241,6 +287,7 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Returns the Rust code of the service. `rpcs` is the code of its gRPC tables.
     fn code(
         &self,
         service: &Service,
@@ -250,28 +297,23 @@ impl Run<'_> {
     ) -> Code {
         let Self { products, paths, .. } = *self;
         let mock_document = emit::mock_document(service, products);
-        let mut implements = |error| match self.settings.errors {
-            Some(false) => false,
-            None if self.foreign => false,
-            forced => shared::claim(error, paths, modules) || forced.is_some(),
+        let errors: Vec<_> =
+            service.errors.iter().filter(|error| self.claim_error(error, modules)).collect();
+        let linked = if products.client {
+            with_qualified_links(service, modules, module)
+        } else {
+            Cow::Borrowed(service)
         };
-        let errors: Vec<_> = service.errors.iter().filter(|error| implements(*error)).collect();
-        // The document keeps the links as they are written.
-        let mut linked = std::borrow::Cow::Borrowed(service);
-        for (index, method) in service.methods.iter().enumerate() {
-            if products.client && method.docs.contains('[') {
-                linked.to_mut().methods[index].docs =
-                    parse::links::qualify(&method.docs, modules, module);
-            }
-        }
         let mock_name = paths.file_name(MOCK_DOCUMENT);
         let names = FileNames {
             source: &paths.source_name(),
             document: &paths.file_name(DOCUMENT),
-            mock_document: mock_document.is_some().then_some(&mock_name),
+            mock_document: if mock_document.is_some() { Some(mock_name.as_str()) } else { None },
         };
-        let mut text = emit::rust(&linked, products, &errors, !has_errors(modules), names);
+        let has_all_methods = !has_errors(modules);
+        let mut text = emit::rust(&linked, products, &errors, has_all_methods, names);
         text.extend(rpcs);
+
         if let Some(runtime) = &self.runtime {
             text = frame::rename_runtime(&text, runtime);
         }
@@ -283,6 +325,19 @@ impl Run<'_> {
             text = frame::allow_on_items(&text, &self.lints.allowed(Lints::GENERATED));
         }
         Code { text, mock_document }
+    }
+
+    /// Decides whether this service implements `ProblemType` for an error enum. The services that
+    /// are generated later see the claim.
+    fn claim_error(&self, error: &ErrorDef, modules: &mut Modules) -> bool {
+        match self.settings.errors {
+            Some(true) => {
+                shared::claim(error, self.paths, modules);
+                true
+            }
+            Some(false) => false,
+            None => !self.foreign && shared::claim(error, self.paths, modules),
+        }
     }
 
     /// Adds the service to the index for the macros. Returns whether the generator owns the
@@ -308,28 +363,37 @@ impl Run<'_> {
         Ok(is_first && self.settings.out_dir.is_none())
     }
 
+    /// Writes the index, the documents and the Rust file. Returns the generated files, each with
+    /// whether it changed. `broken` says that a part of the module tree can't be read.
     fn write(
         &self,
         generated: Option<(&Service, Code)>,
         broken: bool,
         diagnostics: &Diagnostics,
     ) -> Result<Vec<(PathBuf, bool)>, Error> {
-        let service = generated.as_ref().map(|generated| generated.0);
-        let source = self.paths.source_name();
-        // `#[service]` underlines errors only if it runs after this build script.
-        let underlined = service.filter(|_| self.script.is_some() && !self.foreign);
+        let service = generated.as_ref().map(|(service, _)| *service);
+        let mut in_trait = Vec::new();
+        let mut elsewhere = Vec::new();
         // Errors in an incomplete module tree are mostly consequences of the missing part.
-        let (in_trait, elsewhere): (Vec<_>, Vec<_>) =
-            diagnostics.for_build().filter(|_| !broken).partition(|error| {
-                underlined.is_some_and(|service| handover::is_in_trait(error, service))
-            });
+        if !broken {
+            for error in diagnostics.for_build() {
+                if service.is_some_and(|service| self.is_underlined_by_macro(error, service)) {
+                    in_trait.push(error);
+                } else {
+                    elsewhere.push(error);
+                }
+            }
+        }
         let owns_documents = self.register(service, &in_trait, diagnostics)?;
+
         let mut writer = Writer::new(self.paths);
         // rustc reports syntax errors best. Keeping the last output avoids follow-up errors.
         if broken && let Ok(last) = std::fs::read_to_string(self.paths.output("rs")) {
             writer.write("rs", &(frame::without_errors(&last) + &self.guard(diagnostics)))?;
             return Ok(writer.files);
         }
+
+        let source = self.paths.source_name();
         let mut text = frame::header(&source);
         if let Some((service, code)) = generated {
             self.write_documents(service, &code, &mut writer)?;
@@ -341,25 +405,40 @@ impl Run<'_> {
         }
         if broken {
             text.push_str(&self.guard(diagnostics));
-        } else if let Some(message) = self.undeclared.as_ref().filter(|_| self.script.is_some()) {
+        } else if self.script.is_some()
+            && let Some(message) = &self.undeclared
+        {
             text = frame::header(&source) + &frame::error(message);
         } else {
-            let product = service.map_or("the service".into(), |found| format!("`{}`", found.name));
+            let product = match service {
+                Some(service) => format!("`{}`", service.name),
+                None => "the service".to_owned(),
+            };
             text += &frame::error_count(&product, diagnostics);
         }
         writer.write("rs", &text)?;
-        for extension in [DOCUMENT, YAML, MOCK_DOCUMENT].iter().filter(|_| owns_documents) {
-            writer.remove_stale(extension)?;
+
+        if owns_documents {
+            for extension in [DOCUMENT, YAML, MOCK_DOCUMENT] {
+                writer.remove_stale(extension)?;
+            }
         }
         Ok(writer.files)
     }
 
-    /// Fails the build if methods were left out because a file outside the service can't be read.
+    /// Whether `#[service]` reports an error. It can do so only if it runs after this build script.
+    fn is_underlined_by_macro(&self, error: &Diagnostic, service: &Service) -> bool {
+        self.script.is_some() && !self.foreign && handover::is_in_trait(error, service)
+    }
+
+    /// Returns code that fails the build if methods were left out because a file outside the
+    /// service can't be read.
     fn guard(&self, diagnostics: &Diagnostics) -> String {
-        let cause = diagnostics.iter().find(|diagnostic| diagnostic.reporter == Reporter::Rustc);
-        let Some(cause) = cause.filter(|_| diagnostics.for_build().next().is_some()) else {
+        if diagnostics.for_build().next().is_none() {
             return String::new();
-        };
+        }
+        let cause = diagnostics.iter().find(|diagnostic| diagnostic.reporter == Reporter::Rustc);
+        let Some(cause) = cause else { return String::new() };
         frame::unreadable(&format!("code for {}", self.paths.source_name()), diagnostics, cause)
     }
 
@@ -377,6 +456,9 @@ impl Run<'_> {
         if yaml {
             writer.write(YAML, &emit::document_yaml(service, version))?;
         }
-        code.mock_document.iter().try_for_each(|document| writer.write(MOCK_DOCUMENT, document))
+        if let Some(document) = &code.mock_document {
+            writer.write(MOCK_DOCUMENT, document)?;
+        }
+        Ok(())
     }
 }

@@ -22,14 +22,8 @@ pub(super) struct Paths {
 
 impl Paths {
     pub(super) fn new(settings: &Settings, path: &Path) -> Result<Self, Error> {
-        let dir = |chosen: &Option<PathBuf>, variable| match chosen {
-            // Joining `.` makes an empty path mean the working directory.
-            Some(dir) => std::path::absolute(Path::new(".").join(dir))
-                .map_err(|source| Error::Read { path: dir.clone(), source }),
-            None => cargo::directory(variable),
-        };
-        let root = dir(&settings.root, "CARGO_MANIFEST_DIR")?;
-        let out_dir = dir(&settings.out_dir, "OUT_DIR")?;
+        let root = directory(settings.root.as_deref(), "CARGO_MANIFEST_DIR")?;
+        let out_dir = directory(settings.out_dir.as_deref(), "OUT_DIR")?;
         let source = files::find(&root, path)?;
         let parts = match (&settings.name, &settings.module) {
             (Some(name), _) => vec![name.clone()],
@@ -64,4 +58,12 @@ impl Paths {
     pub(super) fn output(&self, extension: &str) -> PathBuf {
         self.out_dir.join(self.file_name(extension))
     }
+}
+
+/// Returns the absolute path of a configured directory, or else the value of cargo's `variable`.
+fn directory(configured: Option<&Path>, variable: &'static str) -> Result<PathBuf, Error> {
+    let Some(dir) = configured else { return cargo::directory(variable) };
+    // Joining `.` makes an empty path mean the working directory.
+    std::path::absolute(Path::new(".").join(dir))
+        .map_err(|source| Error::Read { path: dir.to_owned(), source })
 }

@@ -19,13 +19,12 @@ impl Run<'_> {
         service: &mut Service,
         modules: &mut Modules,
     ) -> Result<Option<String>, Error> {
-        let wanted = self
-            .settings
-            .proto
-            .as_ref()
-            .filter(|_| self.products.server && self.settings.package.is_none());
+        let Some(name) = self.settings.proto_to_write() else { return Ok(None) };
         // A service with errors lacks methods, whose numbers must stay.
-        let Some(name) = wanted.filter(|_| !has_errors(modules)) else { return Ok(None) };
+        if has_errors(modules) {
+            return Ok(None);
+        }
+
         let path = self.paths.root.join(name);
         modules.sources.watch(&path);
         super::shared::claim_file(&path, &self.paths.source, "proto")?;
@@ -44,18 +43,23 @@ impl Run<'_> {
             }
             Err(source) => return Err(Error::Read { path, source }),
         };
+
+        // The tables depend on this flag, so it is set first. It is cleared if the mapping fails.
         service.has_rpcs = true;
-        let known = modules.diagnostics.len();
+        let count_before = modules.diagnostics.len();
         let proto =
             Proto::new(service, &self.paths.root, name, &previous, &mut modules.diagnostics);
         // A commit may end a warning about numbers.
-        if modules.diagnostics.len() > known {
-            committed::markers(&self.paths.root)
-                .iter()
-                .for_each(|path| modules.sources.watch(path));
+        if modules.diagnostics.len() > count_before {
+            for marker in committed::markers(&self.paths.root) {
+                modules.sources.watch(&marker);
+            }
         }
-        service.has_rpcs = proto.is_some();
-        let Some(proto) = proto else { return Ok(None) };
+        let Some(proto) = proto else {
+            service.has_rpcs = false;
+            return Ok(None);
+        };
+
         // The files of a release build are often thrown away, and the next one could differ.
         let is_release = std::env::var_os("PROFILE").is_some_and(|profile| profile == "release");
         if is_release && proto.has_new_numbers {
@@ -68,6 +72,7 @@ impl Run<'_> {
                 .map_err(|source| Error::Write { path: path.clone(), source })?;
             crate::cargo::backdate(&path);
         }
+
         let path = self.paths.output(DESCRIPTORS);
         let written = fs::create_dir_all(&self.paths.out_dir)
             .and_then(|()| write_if_changed(&path, &proto.descriptors));

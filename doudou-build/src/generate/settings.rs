@@ -1,6 +1,6 @@
 //! The values that the builder collects, and their validation.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use quote::ToTokens;
 use syn::parse::Parser;
@@ -37,16 +37,22 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
+    /// Whether the service's own package is built. Otherwise a tool reads it from outside.
+    pub(super) fn is_own_build(&self) -> bool {
+        self.package.is_none()
+    }
+
+    /// Returns the path of the `.proto` file, if this run must keep it up to date.
+    pub(super) fn proto_to_write(&self) -> Option<&Path> {
+        if self.products.server && self.is_own_build() { self.proto.as_deref() } else { None }
+    }
+
     /// Checks the options that don't depend on the service.
     pub(super) fn check(&self) -> Result<(), Error> {
         if self.products.yaml && !self.products.openapi {
             return Err(Error::YamlWithoutDocument);
         }
-        if cfg!(not(feature = "grpc"))
-            && self.proto.is_some()
-            && self.products.server
-            && self.package.is_none()
-        {
+        if cfg!(not(feature = "grpc")) && self.proto_to_write().is_some() {
             return Err(Error::option(
                 "`.proto(…)` needs a feature; run `cargo add doudou-rt --features grpc`".to_owned(),
             ));
@@ -91,13 +97,7 @@ impl Settings {
 /// Validates attributes for the generated type `name`. Removes the derives `Debug` and `Clone`,
 /// because every generated type implements both.
 fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String, Error> {
-    let parse = |text: &str| Attribute::parse_outer.parse_str(text);
-    let mut attributes = parse(text).map_err(|_| {
-        let inner = text.trim().trim_start_matches(['#', '!', '[']).trim_end_matches(']');
-        let valid = Some(format!("#[{inner}]")).filter(|attribute| parse(attribute).is_ok());
-        let valid = valid.as_deref().unwrap_or("#[name(…)]");
-        Error::option(format!("`{text}` is not an attribute: write `{valid}`"))
-    })?;
+    let mut attributes = parse_attributes(text).map_err(|_| not_an_attribute(text))?;
     let mut changed = false;
     for attribute in attributes.iter_mut().filter(|attribute| attribute.path().is_ident("derive")) {
         let derives = attribute
@@ -115,23 +115,43 @@ fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String
                      remove it from `.type_attribute(…)` and write the `impl` in your crate"
                 )));
             }
-            kept.extend((derive != "Debug" && derive != "Clone").then_some(path));
+            if derive == "Debug" || derive == "Clone" {
+                changed = true;
+            } else {
+                kept.push(path);
+            }
         }
-        changed |= kept.len() < derives.len();
         *attribute = syn::parse_quote!(#[derive(#(#kept),*)]);
     }
     if !changed {
         return Ok(text.to_owned());
     }
-    attributes.retain(
-        |attribute| !matches!(&attribute.meta, syn::Meta::List(list) if list.tokens.is_empty()),
-    );
-    Ok(attributes
-        .iter()
-        .map(|attribute| format!("#[{}]\n", attribute.meta.to_token_stream()))
-        .collect())
+
+    let mut rewritten = String::new();
+    for attribute in &attributes {
+        let is_empty = matches!(&attribute.meta, syn::Meta::List(list) if list.tokens.is_empty());
+        if !is_empty {
+            rewritten += &format!("#[{}]\n", attribute.meta.to_token_stream());
+        }
+    }
+    Ok(rewritten)
 }
 
+fn parse_attributes(text: &str) -> syn::Result<Vec<Attribute>> {
+    Attribute::parse_outer.parse_str(text)
+}
+
+/// Returns the error for a text that isn't an attribute. If only the `#[…]` around the text is
+/// wrong, the message has the corrected attribute.
+fn not_an_attribute(text: &str) -> Error {
+    let inner = text.trim().trim_start_matches(['#', '!', '[']).trim_end_matches(']');
+    let corrected = format!("#[{inner}]");
+    let example =
+        if parse_attributes(&corrected).is_ok() { corrected.as_str() } else { "#[name(…)]" };
+    Error::option(format!("`{text}` is not an attribute: write `{example}`"))
+}
+
+/// Whether the fields of the generated type `name` support a derive.
 fn can_derive(derive: &str, name: &str, service: &Service) -> bool {
     let mut outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
     match name.strip_prefix(&service.name) {

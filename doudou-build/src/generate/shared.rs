@@ -24,7 +24,8 @@ static IMPLEMENTERS: Mutex<BTreeMap<(PathBuf, usize), Vec<Paths>>> = Mutex::new(
 pub(super) fn register(out_dir: &Path, entry: Entry, marked: bool) -> Result<bool, Error> {
     let mut entries = INDEX.lock().unwrap_or_else(PoisonError::into_inner);
     let earlier = entries.iter().position(|other| other.output == entry.output);
-    if let Some(other) = earlier.map(|at| entries.remove(at))
+    let replaced = earlier.map(|index| entries.remove(index));
+    if let Some(other) = replaced
         && !same_file(&other.source, &entry.source)
         && out_dir.join(&entry.output).exists()
     {
@@ -35,6 +36,7 @@ pub(super) fn register(out_dir: &Path, entry: Entry, marked: bool) -> Result<boo
             entry.name,
         )));
     }
+
     let mut history = Index::read(out_dir).history;
     history.insert(entry.name.clone());
     entries.push(entry);
@@ -53,7 +55,9 @@ pub(super) fn claim(error: &ErrorDef, paths: &Paths, modules: &mut Modules) -> b
     let key = (file.canonicalize().unwrap_or_else(|_| file.to_owned()), error.span.start);
     let mut implementers = IMPLEMENTERS.lock().unwrap_or_else(PoisonError::into_inner);
     let others = implementers.entry(key).or_default();
-    others.retain(|other| (&other.source, &other.name) != (&paths.source, &paths.name));
+    // Forget an earlier claim of the same service.
+    others.retain(|other| other.source != paths.source || other.name != paths.name);
+
     let mut is_included =
         |paths: &Paths| modules.includes(&[&paths.name, &paths.alias], &paths.output("rs"));
     // If not even this service's inclusion is found, a macro probably hides all of them.

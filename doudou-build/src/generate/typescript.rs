@@ -17,21 +17,24 @@ impl Run<'_> {
         service: Option<&Service>,
         modules: &mut Modules,
     ) -> Result<Option<(PathBuf, bool)>, Error> {
-        let root = &self.paths.root;
-        let Some(path) = self.settings.typescript.as_ref().map(|path| root.join(path)) else {
+        let (Some(configured), Some(service)) = (&self.settings.typescript, service) else {
             return Ok(None);
         };
-        let Some(service) = service.filter(|_| !has_errors(modules) && !self.is_published()) else {
+        if has_errors(modules) || self.is_published() {
             return Ok(None);
-        };
+        }
+
+        let path = self.paths.root.join(configured);
         super::shared::claim_file(&path, &self.paths.source, "typescript")?;
         let text = typescript::emit(service);
         // Git may have converted the line breaks.
         let changed = previous(&path)?.replace("\r\n", "\n") != text;
         if changed {
-            let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
-            let written = folder.and_then(|()| write_if_changed(&path, &text));
-            written.map_err(|source| Error::Write { path: path.clone(), source })?;
+            let write_error = |source| Error::Write { path: path.clone(), source };
+            if let Some(folder) = path.parent() {
+                fs::create_dir_all(folder).map_err(write_error)?;
+            }
+            write_if_changed(&path, &text).map_err(write_error)?;
             crate::cargo::backdate(&path);
         }
         // The next build restores a deleted or edited file.
@@ -45,6 +48,7 @@ pub(crate) fn previous(path: &Path) -> Result<String, Error> {
     let name = path.to_string_lossy();
     let shown = path.display();
     let stem = [".ts", ".mts", ".cts"].iter().find_map(|extension| name.strip_suffix(extension));
+    // A declaration file, such as `api.d.ts`, can't hold code.
     if stem.is_none_or(|stem| stem.ends_with(".d")) {
         return Err(Error::option(format!(
             "{shown} is not a TypeScript module: name a file such as web/src/api.ts"

@@ -24,6 +24,8 @@ pub(crate) fn costly_types(types: &[TypeDef]) -> Vec<bool> {
             link(&field.ty.ty, true);
         }
     }
+
+    // Pass the depth of nested buffers up to the parents, until no depth grows.
     let mut nesting = vec![0; types.len()];
     let mut pending: Vec<usize> = (0..types.len()).collect();
     while let Some(child) = pending.pop() {
@@ -40,29 +42,40 @@ pub(crate) fn costly_types(types: &[TypeDef]) -> Vec<bool> {
 
 /// Returns, for each type, whether serde alone would not decode it as its schema says.
 pub(crate) fn checked_types(types: &[TypeDef]) -> Vec<bool> {
-    let is_special = |field: &&Field| {
-        let is_option = matches!(field.ty.ty, Type::Option(_));
-        field.flatten || field.ty.never_null || (is_option && field.is_required_key())
-    };
     let mut checked = vec![false; types.len()];
     let mut parents = vec![Vec::new(); types.len()];
     let mut pending = Vec::new();
     for (number, def) in types.iter().enumerate() {
-        let parts = || def.kind.parts().into_iter().filter(|part| !part.is_declared);
-        parts().for_each(|part| part.ty.each_named(&mut |child| parents[child.0].push(number)));
-        if matches!(&def.kind, TypeKind::Enum(item) if item.tagging != Tagging::External)
-            || def.kind.fields().iter().any(is_special)
-            || parts().any(|part| needs_check(&part.ty, &checked))
-        {
+        let mut parts = def.kind.parts();
+        parts.retain(|part| !part.is_declared);
+        for part in &parts {
+            part.ty.each_named(&mut |child| parents[child.0].push(number));
+        }
+        // No type is marked yet, so `needs_check` finds only a `Duration` here.
+        if has_checked_shape(def) || parts.iter().any(|part| needs_check(&part.ty, &checked)) {
             pending.push(number);
         }
     }
+
+    // A type that contains a checked type is checked too.
     while let Some(number) = pending.pop() {
-        if !std::mem::replace(&mut checked[number], true) {
+        if !checked[number] {
+            checked[number] = true;
             pending.extend(&parents[number]);
         }
     }
     checked
+}
+
+/// Whether a type needs the check because of its own tagging or the attributes of its fields.
+fn has_checked_shape(def: &TypeDef) -> bool {
+    if matches!(&def.kind, TypeKind::Enum(item) if item.tagging != Tagging::External) {
+        return true;
+    }
+    def.kind.fields().iter().any(|field| {
+        let is_required_option = matches!(field.ty.ty, Type::Option(_)) && field.is_required_key();
+        field.flatten || field.ty.never_null || is_required_option
+    })
 }
 
 /// Whether a type holds one of the `checked` types, or a `Duration`, whose `nanos` serde doesn't

@@ -12,7 +12,8 @@ impl Method {
             return Some(argument);
         }
         let (path, inner) = argument.strip_suffix('>')?.split_once('<')?;
-        (path == "Option" || path.ends_with("::option::Option")).then_some(inner)
+        let is_option = path == "Option" || path.ends_with("::option::Option");
+        if is_option { Some(inner) } else { None }
     }
 }
 
@@ -23,7 +24,7 @@ impl Service {
         self.methods.iter().any(|method| !method.callers.is_empty())
     }
 
-    /// Returns the name by which the tokens of callers mean this service.
+    /// Returns the name that identifies this service in the tokens of its callers.
     pub(crate) fn callee(&self) -> String {
         format!("{}/{}", self.package.name, self.name)
     }
@@ -47,31 +48,35 @@ impl Service {
     pub(crate) fn credential_setters(&self) -> Vec<(&Scheme, String)> {
         let schemes: BTreeSet<&Scheme> =
             self.methods.iter().flat_map(|method| &method.security).collect();
-        let keys = schemes.iter().filter_map(|scheme| match scheme {
-            Scheme::ApiKey { name, .. } => Some(identifier(name)),
-            Scheme::Basic | Scheme::Bearer | Scheme::Token { .. } => None,
-        });
-        let keys: Vec<String> = keys.collect();
-        let mut uses = HashMap::new();
-        keys.iter().for_each(|key| *uses.entry(key).or_insert(0) += 1);
+
+        let mut key_count = 0;
+        let mut keys_per_name: HashMap<String, usize> = HashMap::new();
+        for scheme in &schemes {
+            if let Scheme::ApiKey { name, .. } = scheme {
+                key_count += 1;
+                *keys_per_name.entry(identifier(name)).or_default() += 1;
+            }
+        }
+
         let mut taken = BTreeSet::from(["with_context".to_owned()]);
-        let setters = schemes.into_iter().map(|scheme| {
+        let mut setters = Vec::new();
+        for scheme in schemes {
             let base = match scheme {
                 Scheme::Basic => "with_basic".to_owned(),
                 Scheme::Bearer => "with_bearer".to_owned(),
                 Scheme::Token { prefix } => format!("with_{}", identifier(prefix)),
-                Scheme::ApiKey { .. } if keys.len() == 1 => "with_api_key".to_owned(),
+                Scheme::ApiKey { .. } if key_count == 1 => "with_api_key".to_owned(),
                 Scheme::ApiKey { place, name } => {
                     let name = identifier(name);
-                    match uses[&name] {
+                    match keys_per_name[&name] {
                         1 => format!("with_api_key_{name}"),
                         _ => format!("with_api_key_{place}_{name}"),
                     }
                 }
             };
-            (scheme, super::names::unique(&base, &mut taken))
-        });
-        setters.collect()
+            setters.push((scheme, super::names::unique(&base, &mut taken)));
+        }
+        setters
     }
 }
 

@@ -62,7 +62,9 @@ impl Enum {
             for (position, variant) in self.variants.iter().enumerate() {
                 index.by_ident.entry(ident_text(&variant.ident)).or_insert(position);
                 index.by_wire.entry(variant.wire.clone()).or_insert(position);
-                index.other = index.other.or(variant.other.then_some(position));
+                if variant.other && index.other.is_none() {
+                    index.other = Some(position);
+                }
             }
             Box::new(index)
         })
@@ -75,15 +77,21 @@ impl Enum {
 
     /// Returns the first variant that has this wire name or accepts any name.
     pub(crate) fn by_wire(&self, name: &str) -> Option<&Variant> {
-        let VariantIndex { by_wire, other, .. } = self.index();
-        self.variants.get(*by_wire.get(name).into_iter().chain(other).min()?)
+        let index = self.index();
+        let named = index.by_wire.get(name).copied();
+        let first = [named, index.other].into_iter().flatten().min()?;
+        self.variants.get(first)
     }
 
     /// Returns the string or number that identifies a variant.
     #[must_use]
     pub fn value(&self, variant: &Variant) -> Value {
-        let number = self.repr.and_then(|_| variant.wire.parse().ok());
-        number.map_or_else(|| Value::from(&*variant.wire), Value::Number)
+        if self.repr.is_some()
+            && let Ok(number) = variant.wire.parse()
+        {
+            return Value::Number(number);
+        }
+        Value::from(&*variant.wire)
     }
 
     /// Whether the enum is internally or adjacently tagged.
@@ -177,6 +185,6 @@ impl Service {
     pub(crate) fn enum_part(&self, data: &Data) -> Option<&TypeKind> {
         let Data::Value(TypeRef { ty: Type::Named(id), .. }) = data else { return None };
         let def = self.type_def(*id);
-        (def.form == Form::PartOfEnum).then_some(&def.kind)
+        if def.form == Form::PartOfEnum { Some(&def.kind) } else { None }
     }
 }

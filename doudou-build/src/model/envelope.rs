@@ -24,7 +24,7 @@ pub(crate) struct Envelope {
     pub(crate) no_data: NoData,
     /// Whether it has `error_status = 200`.
     pub(crate) sends_errors_as_ok: bool,
-    /// The statuses of `keep_status(…)`, which errors keep even so.
+    /// The statuses of `keep_status(…)`, which errors keep despite `error_status = 200`.
     pub(crate) kept_statuses: BTreeSet<u16>,
     /// The entries `error(…)`.
     pub(crate) defaults: Vec<ErrorDefault>,
@@ -68,9 +68,13 @@ impl Envelope {
 
     /// Returns the code that the runtime sends for an error without one of its own.
     pub(crate) fn default_code(&self, status: u16) -> EnvelopeCode {
-        let code_of =
-            |status| self.defaults.iter().find(|default| default.status == status)?.code.clone();
-        code_of(Some(status)).or_else(|| code_of(None)).unwrap_or_else(|| self.code(status.into()))
+        let declared = self.declared_code(Some(status)).or_else(|| self.declared_code(None));
+        declared.unwrap_or_else(|| self.code(status.into()))
+    }
+
+    /// Returns the code of the entry `error(…)` for one status, or of that for every status.
+    fn declared_code(&self, status: Option<u16>) -> Option<EnvelopeCode> {
+        self.defaults.iter().find(|default| default.status == status)?.code.clone()
     }
 
     /// Returns a number in the type that this envelope's codes have.
@@ -86,7 +90,10 @@ impl Envelope {
         if std::mem::discriminant(code) != std::mem::discriminant(&self.success_code) {
             return Some("the codes of an envelope must be all numbers or all strings");
         }
-        (*code == self.success_code).then_some("an error can't have the code of success")
+        if *code == self.success_code {
+            return Some("an error can't have the code of success");
+        }
+        None
     }
 }
 
@@ -135,6 +142,6 @@ impl<'a> UnusedCodes<'a> {
 impl Service {
     /// Returns the envelope around the answers of a method, if they have one.
     pub(crate) fn envelope_of(&self, method: &Method) -> Option<&Envelope> {
-        self.envelope.as_ref().filter(|_| method.has_envelope)
+        if method.has_envelope { self.envelope.as_ref() } else { None }
     }
 }

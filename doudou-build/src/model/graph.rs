@@ -8,14 +8,19 @@ pub(crate) fn of<'a>(
     first: usize,
     parts: impl Fn(&'a TypeDef) -> Vec<&'a TypeRef>,
 ) -> Vec<Vec<usize>> {
-    let successors = |def| {
-        let mut all = Vec::new();
+    let mut graph = Vec::with_capacity(defs[first..].len());
+    for def in &defs[first..] {
+        let mut successors = Vec::new();
         for part in parts(def) {
-            part.ty.each_named(&mut |id| all.extend(id.0.checked_sub(first)));
+            part.ty.each_named(&mut |id| {
+                if let Some(vertex) = id.0.checked_sub(first) {
+                    successors.push(vertex);
+                }
+            });
         }
-        all
-    };
-    defs[first..].iter().map(successors).collect()
+        graph.push(successors);
+    }
+    graph
 }
 
 /// Returns for each vertex the first of `targets` that it reaches, which may be itself.
@@ -25,13 +30,17 @@ pub(crate) fn first_reached(
 ) -> Vec<Option<usize>> {
     let mut predecessors = vec![Vec::new(); graph.len()];
     for (vertex, successors) in graph.iter().enumerate() {
-        successors.iter().for_each(|successor| predecessors[*successor].push(vertex));
+        for &successor in successors {
+            predecessors[successor].push(vertex);
+        }
     }
+
     let mut reached = vec![None; graph.len()];
     for target in targets {
         let mut pending = vec![target];
         while let Some(vertex) = pending.pop() {
             reached[vertex].get_or_insert(target);
+            // This empties the list of predecessors, so each edge is followed only once.
             pending.append(&mut predecessors[vertex]);
         }
     }
@@ -40,18 +49,34 @@ pub(crate) fn first_reached(
 
 /// Lists the vertices that are part of a cycle, by Kosaraju's algorithm.
 pub(crate) fn cyclic(graph: &[Vec<usize>]) -> Vec<usize> {
+    // In this order, each vertex gets a target that identifies its strongly connected component.
+    let component = first_reached(graph, postorder(graph).into_iter().rev());
+    let has_edge_in_component = |&vertex: &usize| {
+        graph[vertex].iter().any(|&successor| component[successor] == component[vertex])
+    };
+    (0..graph.len()).filter(has_edge_in_component).collect()
+}
+
+/// Lists all vertices in the order in which a depth-first search leaves them.
+fn postorder(graph: &[Vec<usize>]) -> Vec<usize> {
+    enum Step {
+        Enter(usize),
+        Leave(usize),
+    }
+
     let mut seen = vec![false; graph.len()];
-    let mut finished = Vec::new();
-    let mut pending: Vec<_> = (0..graph.len()).map(|vertex| (vertex, false)).collect();
-    while let Some((vertex, is_finished)) = pending.pop() {
-        if is_finished {
-            finished.push(vertex);
-        } else if !std::mem::replace(&mut seen[vertex], true) {
-            pending.push((vertex, true));
-            pending.extend(graph[vertex].iter().map(|successor| (*successor, false)));
+    let mut order = Vec::new();
+    let mut pending: Vec<Step> = (0..graph.len()).map(Step::Enter).collect();
+    while let Some(step) = pending.pop() {
+        match step {
+            Step::Enter(vertex) if seen[vertex] => {}
+            Step::Enter(vertex) => {
+                seen[vertex] = true;
+                pending.push(Step::Leave(vertex));
+                pending.extend(graph[vertex].iter().copied().map(Step::Enter));
+            }
+            Step::Leave(vertex) => order.push(vertex),
         }
     }
-    let component = first_reached(graph, finished.into_iter().rev());
-    let returns = |at: &usize| graph[*at].iter().any(|next| component[*next] == component[*at]);
-    (0..graph.len()).filter(returns).collect()
+    order
 }

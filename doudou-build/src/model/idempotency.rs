@@ -22,7 +22,10 @@ impl IdempotencyKey {
         let seconds = self.keep.as_secs();
         let mut units = [(86_400, "day"), (3_600, "hour"), (60, "minute")].into_iter();
         let (size, unit) =
-            units.find(|unit| seconds.is_multiple_of(unit.0)).unwrap_or((1, "second"));
-        format!("{} {unit}{}", seconds / size, if seconds == size { "" } else { "s" })
+            units.find(|&(size, _)| seconds.is_multiple_of(size)).unwrap_or((1, "second"));
+        match seconds / size {
+            1 => format!("1 {unit}"),
+            count => format!("{count} {unit}s"),
+        }
     }
 }

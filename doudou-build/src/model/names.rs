@@ -72,7 +72,10 @@ impl Suggestions {
         candidates: impl IntoIterator<Item = &'a str>,
     ) -> Option<&'a str> {
         self.0.update(|searches| searches + 1);
-        (self.0.get() <= Self::MAX_SEARCHES).then(|| closest(written, candidates))?
+        if self.0.get() > Self::MAX_SEARCHES {
+            return None;
+        }
+        closest(written, candidates)
     }
 }
 

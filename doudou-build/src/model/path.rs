@@ -74,23 +74,30 @@ impl PathTemplate {
         if text == "/" {
             return Ok(template);
         }
-        let mut at = 1;
+
+        let mut start = 1;
         let mut names = BTreeSet::new();
-        for segment in text[1..].split('/') {
-            let range = at..at + segment.len();
-            at = range.end + 1;
-            if segment.is_empty() && range.end < text.len() {
-                let range = range.start - 1..range.end;
-                return Err(PathError::new("a segment of the path is empty", range));
+        for written in text[1..].split('/') {
+            let range = start..start + written.len();
+            start = range.end + 1;
+            // Only the segment after a trailing slash may be empty.
+            if written.is_empty() && range.end < text.len() {
+                let slash = range.start - 1..range.end;
+                return Err(PathError::new("a segment of the path is empty", slash));
             }
-            let segment = Segment::parse(segment, range.start).map_err(|error| {
-                foreign_syntax(text, segment).map_or(error, |(message, help)| {
-                    PathError::new(message, range.clone()).with_help(help)
-                })
-            })?;
-            if let Some(name) = segment.params().find(|name| !names.insert((*name).to_owned())) {
-                let message = format!("`{{{name}}}` appears in the path twice");
-                return Err(PathError::new(message, range));
+
+            let segment = match Segment::parse(written, range.start) {
+                Ok(segment) => segment,
+                Err(_) if let Some((message, help)) = foreign_syntax(text, written) => {
+                    return Err(PathError::new(message, range).with_help(help));
+                }
+                Err(error) => return Err(error),
+            };
+            for name in segment.params() {
+                if !names.insert(name.to_owned()) {
+                    let message = format!("`{{{name}}}` appears in the path twice");
+                    return Err(PathError::new(message, range));
+                }
             }
             if segment.rest().is_some() && template.rest().is_some() {
                 let error = PathError::new("a path can have only one rest parameter", range);
@@ -128,11 +135,14 @@ impl PathTemplate {
         let rest = self.rest();
         let mut names = self.params();
         let mut pieces = Vec::new();
+        // Every second part is a text. The last one is empty if the path ends with a parameter.
         for text in path.split(BRACES).step_by(2).filter(|text| !text.is_empty()) {
             pieces.push(Piece::Text(text.to_owned()));
-            pieces.extend(names.next().map(|name| {
-                if Some(name) == rest { Piece::Rest(name) } else { Piece::Param(name) }
-            }));
+            match names.next() {
+                Some(name) if rest == Some(name) => pieces.push(Piece::Rest(name)),
+                Some(name) => pieces.push(Piece::Param(name)),
+                None => {}
+            }
         }
         pieces
     }
@@ -140,18 +150,7 @@ impl PathTemplate {
     /// Renames the parameters for which `rename` returns a name.
     pub(crate) fn renamed(&self, rename: impl Fn(&str) -> Option<String>) -> Self {
         let rename = |name: &str| rename(name).unwrap_or_else(|| name.to_owned());
-        let part = |(at, part): (usize, &str)| match at % 2 {
-            0 => part.to_owned(),
-            _ => format!("{{{}}}", rename(part)),
-        };
-        let segments = self.segments.iter().map(|segment| match (segment, segment.rest()) {
-            (_, Some(name)) => Segment::Param(format!("*{}", rename(name))),
-            (Segment::Param(name), _) => Segment::Param(rename(name)),
-            (Segment::Literal(text), _) => {
-                Segment::Literal(text.split(BRACES).enumerate().map(part).collect())
-            }
-        });
-        Self { segments: segments.collect() }
+        Self { segments: self.segments.iter().map(|segment| segment.renamed(&rename)).collect() }
     }
 
     /// Returns the path without parameter names, such as `/users/{}/files/{*}`.
@@ -177,26 +176,25 @@ impl Segment {
             let error = error("two parameters need text between them");
             return Err(error.with_help("add a separator: `{first}-{second}`"));
         }
+
         let mut encoded = String::new();
         let mut at = start;
+        // Texts and parameter names alternate, starting with a text that may be empty.
         for (index, part) in text.split(BRACES).enumerate() {
             if index % 2 == 0 {
                 encoded += &canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
-            } else if !is_name(part.strip_prefix('*').unwrap_or(part)) {
-                let help = if part.ends_with('?') {
-                    "a segment can't be optional: write a second method without it"
-                } else {
-                    "write the name of a parameter of the method, as in `{id}`"
-                };
-                return Err(
-                    error(&format!("`{part}` isn't a valid parameter name")).with_help(help)
-                );
-            } else if part.len() + 2 == text.len() {
-                return Ok(Self::Param(part.to_owned()));
-            } else if part.starts_with('*') {
-                let error = error("a rest parameter must be a whole segment");
-                return Err(error.with_help("remove the `*`, or split the value in the handler"));
             } else {
+                if !is_name(part.strip_prefix('*').unwrap_or(part)) {
+                    return Err(invalid_name(part, start..start + text.len()));
+                }
+                let fills_segment = part.len() + BRACES.len() == text.len();
+                if fills_segment {
+                    return Ok(Self::Param(part.to_owned()));
+                }
+                if part.starts_with('*') {
+                    let help = "remove the `*`, or split the value in the handler";
+                    return Err(error("a rest parameter must be a whole segment").with_help(help));
+                }
                 encoded.extend(["{", part, "}"]);
             }
             at += part.len() + 1;
@@ -208,12 +206,35 @@ impl Segment {
         }
     }
 
+    /// Replaces the name of each parameter.
+    fn renamed(&self, rename: &dyn Fn(&str) -> String) -> Self {
+        match self {
+            Self::Param(name) => match self.rest() {
+                Some(rest) => Self::Param(format!("*{}", rename(rest))),
+                None => Self::Param(rename(name)),
+            },
+            Self::Literal(text) => {
+                let mut renamed = String::new();
+                // Texts and parameter names alternate.
+                for (index, part) in text.split(BRACES).enumerate() {
+                    if index % 2 == 0 {
+                        renamed += part;
+                    } else {
+                        renamed += &format!("{{{}}}", rename(part));
+                    }
+                }
+                Self::Literal(renamed)
+            }
+        }
+    }
+
     fn params(&self) -> impl Iterator<Item = &str> {
-        let (text, first) = match self {
+        // In a literal, every second part is a name. A parameter has its name as its only part.
+        let (text, first_name) = match self {
             Self::Literal(text) => (&**text, 1),
             Self::Param(name) => (name.trim_start_matches('*'), 0),
         };
-        text.split(BRACES).skip(first).step_by(2)
+        text.split(BRACES).skip(first_name).step_by(2)
     }
 
     fn rest(&self) -> Option<&str> {
@@ -222,6 +243,15 @@ impl Segment {
             Self::Literal(_) => None,
         }
     }
+}
+
+fn invalid_name(name: &str, range: Range<usize>) -> PathError {
+    let help = if name.ends_with('?') {
+        "a segment can't be optional: write a second method without it"
+    } else {
+        "write the name of a parameter of the method, as in `{id}`"
+    };
+    PathError::new(format!("`{name}` isn't a valid parameter name"), range).with_help(help)
 }
 
 fn forbidden(character: char, at: usize) -> PathError {
@@ -247,10 +277,7 @@ impl fmt::Display for PathTemplate {
 
 /// Returns a message and help for a segment of `path` in the syntax of another framework.
 fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
-    if ["*", "{**", "{*}", "{+", "<path:"].iter().any(|start| segment.starts_with(start))
-        || ["..>", "..}", ":path}", "*}", "+}", "}*"].iter().any(|end| segment.ends_with(end))
-            && !segment.contains(['[', '\\'])
-    {
+    if is_foreign_rest(segment) {
         let help = "write `{*name}` with the name of the parameter";
         return Some(("this isn't the syntax for the rest of a path", help.to_owned()));
     }
@@ -258,12 +285,33 @@ fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
         let help = "write each segment, as in `/shelves/{shelf}`, or `{*name}` for several";
         return Some(("a parameter can't have a pattern", help.to_owned()));
     }
-    foreign_param(segment)?;
-    let fixed = path.split('/').map(|segment| {
-        foreign_param(segment).map_or_else(|| segment.to_owned(), |name| format!("{{{name}}}"))
+    if foreign_param(segment).is_some() {
+        let help = format!("write `{}`", with_braces(path));
+        return Some(("a parameter is written in braces, with only its name", help));
+    }
+    None
+}
+
+/// Whether a segment is another framework's rest parameter, such as `*path` or `<path..>`.
+fn is_foreign_rest(segment: &str) -> bool {
+    const STARTS: [&str; 5] = ["*", "{**", "{*}", "{+", "<path:"];
+    const ENDS: [&str; 6] = ["..>", "..}", ":path}", "*}", "+}", "}*"];
+
+    if STARTS.iter().any(|start| segment.starts_with(start)) {
+        return true;
+    }
+    // A parameter with a pattern, such as `{id:[0-9]+}`, may have the same end.
+    let has_pattern = segment.contains(['[', '\\']);
+    !has_pattern && ENDS.iter().any(|end| segment.ends_with(end))
+}
+
+/// Rewrites the parameters of other frameworks in a path as `{name}`.
+fn with_braces(path: &str) -> String {
+    let segments = path.split('/').map(|segment| match foreign_param(segment) {
+        Some(name) => format!("{{{name}}}"),
+        None => segment.to_owned(),
     });
-    let help = format!("write `{}`", fixed.collect::<Vec<_>>().join("/"));
-    Some(("a parameter is written in braces, with only its name", help))
+    segments.collect::<Vec<_>>().join("/")
 }
 
 /// Returns the name in `:id`, `<id>`, `<int:id>`, `[id]` or `{id:[0-9]+}`.
@@ -292,9 +340,14 @@ fn canonical(segment: &str) -> Result<String, (usize, char)> {
         if is_path_char(c) {
             text.push(c);
         } else if c == '%' {
-            let byte = segment.get(at + 1..at + 3).and_then(|hex| u8::from_str_radix(hex, 16).ok());
-            let byte = byte.filter(|_| !segment[at + 1..].starts_with('+')).ok_or((at, c))?;
+            let digits = segment.get(at + 1..at + 3).ok_or((at, c))?;
+            // `from_str_radix` would accept a sign.
+            if digits.starts_with('+') {
+                return Err((at, c));
+            }
+            let byte = u8::from_str_radix(digits, 16).map_err(|_| (at, c))?;
             push_byte(byte, &mut text);
+            // Skip the two digits.
             chars.nth(1);
         } else if c.is_control() || "?#\\".contains(c) {
             return Err((at, c));

@@ -35,17 +35,23 @@ impl Reply {
 
     /// Returns the media types or ranges of the body, in lower case and without parameters.
     pub(crate) fn media_types(&self) -> Vec<String> {
-        let essence = |media_type: &str| {
-            media_type.split(';').next().unwrap_or_default().trim().to_lowercase()
-        };
-        let is_raw = matches!(self.format, BodyFormat::Text | BodyFormat::Bytes);
-        match &self.declared_types[..] {
-            _ if self.body.is_none() => Vec::new(),
-            [] if is_raw && self.header("content-type").is_some() => vec!["*/*".to_owned()],
-            [] => vec![self.format.media_type().to_owned()],
-            declared => declared.iter().map(|media_type| essence(media_type)).collect(),
+        if self.body.is_none() {
+            return Vec::new();
         }
+        if !self.declared_types.is_empty() {
+            return self.declared_types.iter().map(|media_type| essence(media_type)).collect();
+        }
+        let is_raw = matches!(self.format, BodyFormat::Text | BodyFormat::Bytes);
+        if is_raw && self.header("content-type").is_some() {
+            return vec!["*/*".to_owned()];
+        }
+        vec![self.format.media_type().to_owned()]
     }
+}
+
+/// Returns a media type in lower case and without its parameters.
+fn essence(media_type: &str) -> String {
+    media_type.split(';').next().unwrap_or_default().trim().to_lowercase()
 }
 
 /// The encoding of a response body. A client tries the formats of errors in this order.
@@ -154,6 +160,13 @@ impl Response<'_> {
     }
 }
 
+impl ReplyVariant {
+    fn response(&self) -> Response<'_> {
+        let Self { ident, span, docs, statuses, reply } = self;
+        Response { variant: Some(ident), span: *span, docs, statuses: *statuses, reply }
+    }
+}
+
 impl ErrorVariant {
     pub(crate) fn response(&self) -> Response<'_> {
         let Self { ident, span, docs, statuses, reply, .. } = self;
@@ -176,10 +189,7 @@ impl Method {
             let statuses = Statuses::Exact(self.status);
             return vec![Response { variant: None, span: output.span, docs: "", statuses, reply }];
         }
-        let view = |ReplyVariant { ident, span, docs, statuses, reply }: &'a ReplyVariant| {
-            Response { variant: Some(ident), span: *span, docs, statuses: *statuses, reply }
-        };
-        reply.variants.iter().map(view).collect()
+        reply.variants.iter().map(ReplyVariant::response).collect()
     }
 
     /// Whether a successful response can have a body of this format.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::types::{is_string, is_text};
 use super::{
-    Data, Field, Param, Place, Service, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper,
+    Data, Field, Param, Place, Service, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper,
 };
 
 pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
@@ -24,10 +24,11 @@ impl Param {
     /// Returns the media type that clients send instead of the default for the kind of body. They
     /// prefer JSON to a form.
     pub(crate) fn sent_media_type(&self) -> Option<&str> {
-        let is_sent = |media_type: &&str| {
-            !(media_type.contains("/*") || self.place == Place::Body && is_form(media_type))
-        };
-        self.media_types.iter().map(String::as_str).find(is_sent)
+        self.media_types.iter().map(String::as_str).find(|media_type| {
+            let is_range = media_type.contains("/*");
+            let is_replaced_by_json = self.place == Place::Body && is_form(media_type);
+            !is_range && !is_replaced_by_json
+        })
     }
 
     /// Whether this is a value that the server reads from a urlencoded form.
@@ -58,8 +59,8 @@ impl Service {
     /// Returns the fields of a struct.
     pub(crate) fn fields_of(&self, ty: &Type) -> Option<&[Field]> {
         let Type::Named(id) = ty else { return None };
-        let TypeKind::Struct(own) = &self.type_def(*id).kind else { return None };
-        Some(&own.fields)
+        let TypeKind::Struct(item) = &self.type_def(*id).kind else { return None };
+        Some(&item.fields)
     }
 
     /// Whether a type is a struct of scalars and lists of scalars.
@@ -68,8 +69,8 @@ impl Service {
             Type::List(item, None) => is_scalar(item),
             ty => is_scalar(ty),
         };
-        self.fields_of(ty)
-            .is_some_and(|all| all.iter().all(|field| !field.flatten && is_text(&field.ty.ty)))
+        let Some(fields) = self.fields_of(ty) else { return false };
+        fields.iter().all(|field| !field.flatten && is_text(&field.ty.ty))
     }
 }
 
@@ -77,22 +78,35 @@ impl Service {
 /// its flattened structs. A flattened field of another type, or of a repeated one, stays as it is.
 pub(crate) fn flat_fields<'a>(ty: &Type, defs: &'a [TypeDef]) -> Vec<&'a Field> {
     let mut seen = BTreeSet::new();
-    let mut open = |ty: &Type| {
-        let Type::Named(id) = *ty else { return None };
-        let TypeKind::Struct(own) = &defs[id.0].kind else { return None };
-        let mut stack: Vec<_> = own.fields.iter().rev().collect();
-        stack.sort_by_key(|field| !field.flatten);
-        seen.insert(id).then_some(stack)
-    };
-    let mut pending = open(ty).unwrap_or_default();
-    let mut found = Vec::new();
+    let mut pending = field_stack(ty, defs, &mut seen).unwrap_or_default();
+    let mut fields = Vec::new();
     while let Some(field) = pending.pop() {
-        match field.flatten.then(|| open(&field.ty.ty)).flatten() {
-            Some(inner) => pending.extend(inner),
-            None => found.push(field),
+        if field.flatten
+            && let Some(inner) = field_stack(&field.ty.ty, defs, &mut seen)
+        {
+            pending.extend(inner);
+        } else {
+            fields.push(field);
         }
     }
-    found
+    fields
+}
+
+/// Returns the fields of a struct as a stack, from which the flattened ones are popped last.
+/// Returns `None` for any other type, and for a struct that is in `seen` already.
+fn field_stack<'a>(
+    ty: &Type,
+    defs: &'a [TypeDef],
+    seen: &mut BTreeSet<TypeId>,
+) -> Option<Vec<&'a Field>> {
+    let Type::Named(id) = *ty else { return None };
+    let TypeKind::Struct(item) = &defs[id.0].kind else { return None };
+    if !seen.insert(id) {
+        return None;
+    }
+    let mut stack: Vec<_> = item.fields.iter().rev().collect();
+    stack.sort_by_key(|field| !field.flatten);
+    Some(stack)
 }
 
 /// Whether a media type is `essence`, apart from its case and its parameters.

@@ -1,7 +1,9 @@
 //! The facts about a method's gRPC form that the server's code and its tables must agree on.
 
 use super::types::reachable;
-use super::{BodyFormat, ExternType, Method, Place, Service, Tagging, Type, TypeDef, TypeKind};
+use super::{
+    BodyFormat, ExternType, Method, Place, Service, Tagging, Type, TypeDef, TypeKind, TypeRef,
+};
 
 impl ExternType {
     /// Whether protobuf carries the type as JSON text. `google.protobuf.Value` would round integers.
@@ -17,7 +19,17 @@ impl ExternType {
 impl TypeDef {
     /// Whether protobuf carries the type as JSON text, because only serde can tell its variants apart.
     pub(crate) fn is_json_text(&self) -> bool {
-        matches!(&self.kind, TypeKind::Enum(own) if own.tagging == Tagging::Untagged)
+        matches!(&self.kind, TypeKind::Enum(item) if item.tagging == Tagging::Untagged)
+    }
+
+    /// Returns the parts that serde reads from a buffer: the payloads of an enum with a tag, or
+    /// else the flattened fields.
+    fn buffered_parts(&self) -> Vec<&TypeRef> {
+        if matches!(&self.kind, TypeKind::Enum(item) if item.has_tag()) {
+            return self.kind.parts();
+        }
+        let flattened = self.kind.fields().into_iter().filter(|field| field.flatten);
+        flattened.map(|field| &field.ty).collect()
     }
 }
 
@@ -27,7 +39,8 @@ fn has_extern(ty: &Type, is_wanted: fn(&ExternType) -> bool) -> bool {
             has_extern(inner, is_wanted)
         }
         Type::Map(key, value) => has_extern(key, is_wanted) || has_extern(value, is_wanted),
-        ty => matches!(ty, Type::Extern(ty) if is_wanted(ty)),
+        Type::Extern(ty) => is_wanted(ty),
+        _ => false,
     }
 }
 
@@ -47,9 +60,9 @@ impl Service {
     pub(crate) fn has_custom_serde(&self, ty: &Type) -> bool {
         let is_custom =
             |def: &TypeDef| def.is_opaque || def.kind.parts().iter().any(|part| part.is_declared);
-        self.defs_in(ty).any(is_custom)
-            || self
-                .reaches_extern(ty, |ty| !ty.built_in && ty.name != "Base64" && !ty.is_json_text())
+        let is_unknown =
+            |ty: &ExternType| !ty.built_in && ty.name != "Base64" && !ty.is_json_text();
+        self.defs_in(ty).any(is_custom) || self.reaches_extern(ty, is_unknown)
     }
 
     /// Whether reading a type needs a check or a value that only JSON has.
@@ -57,16 +70,7 @@ impl Service {
         // serde's buffers hide a decimal from the check of its digits.
         let is_decimal = |ty: &ExternType| matches!(&*ty.name, "Decimal" | "BigDecimal");
         let buffers_decimal = |def: &TypeDef| {
-            let buffered = match &def.kind {
-                TypeKind::Enum(own) if own.has_tag() => def.kind.parts(),
-                kind => kind
-                    .fields()
-                    .into_iter()
-                    .filter(|field| field.flatten)
-                    .map(|field| &field.ty)
-                    .collect(),
-            };
-            buffered.iter().any(|part| self.reaches_extern(&part.ty, is_decimal))
+            def.buffered_parts().iter().any(|part| self.reaches_extern(&part.ty, is_decimal))
         };
         self.has_custom_serde(ty)
             || self.reaches_extern(ty, ExternType::is_json_text)
@@ -98,20 +102,26 @@ impl Method {
 
     /// Whether a gRPC call or a tool may pass the fields of the method's form as values.
     pub(crate) fn takes_passed_fields(&self, service: &Service) -> bool {
-        (service.has_rpcs && self.is_rpc() || self.tool.is_some())
-            && self.params_in(Place::Form).next().is_some()
+        let is_served_as_rpc = service.has_rpcs && self.is_rpc();
+        let has_form = self.params_in(Place::Form).next().is_some();
+        has_form && (is_served_as_rpc || self.tool.is_some())
     }
 
     /// Whether serde writes the result as a message.
     pub(crate) fn writes_message(&self, service: &Service) -> bool {
-        let replies = || self.responses(service);
-        self.takes_protobuf(service)
-            && (self.may_send(service, BodyFormat::Events)
-                // Such a reply replaces the content type that marks a message.
-                || self.may_send(service, BodyFormat::Json)
-                    && replies().iter().all(|response| {
-                        response.reply.declared_types.is_empty()
-                            && response.reply.header("content-type").is_none()
-                    }))
+        if !self.takes_protobuf(service) {
+            return false;
+        }
+        if self.may_send(service, BodyFormat::Events) {
+            return true;
+        }
+        if !self.may_send(service, BodyFormat::Json) {
+            return false;
+        }
+        // A reply with its own content type would replace the one that marks a message.
+        self.responses(service).iter().all(|response| {
+            response.reply.declared_types.is_empty()
+                && response.reply.header("content-type").is_none()
+        })
     }
 }

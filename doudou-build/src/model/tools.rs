@@ -24,8 +24,10 @@ pub(crate) fn is_portable_name(name: &str) -> bool {
 impl<'a> Argument<'a> {
     /// Returns the name that the model sees: the one on the wire, or else that in Rust.
     pub(crate) fn tool_name(&self) -> &'a str {
+        if is_portable_name(self.name) {
+            return self.name;
+        }
         match self.field {
-            _ if is_portable_name(self.name) => self.name,
             Some(field) => &field.name,
             None => &self.param.name,
         }
@@ -34,14 +36,20 @@ impl<'a> Argument<'a> {
     /// Whether this is a list that would arrive as `None` or as its default if it were empty. A query
     /// or a form can't spell an empty list.
     pub(crate) fn needs_items(&self) -> bool {
+        let is_list = matches!(self.ty.without_option(), Type::List(..));
+        if !is_list || self.param.is_whole_body() {
+            return false;
+        }
+        if matches!(self.ty, Type::Option(_)) {
+            return true;
+        }
+
         let default = self.field.map_or(&self.param.default, |field| &field.default);
-        let is_replaced = match default {
+        match default {
             Some(default) => default.as_array().is_none_or(|items| !items.is_empty()),
+            // A default that isn't known at build time may have items.
             None => self.field.is_some_and(|field| field.has_default),
-        };
-        matches!(self.ty.without_option(), Type::List(..))
-            && !self.param.is_whole_body()
-            && (is_replaced || matches!(self.ty, Type::Option(_)))
+        }
     }
 }
 
@@ -92,6 +100,8 @@ impl Service {
     pub(crate) fn check_inlining(&self, ty: &Type) -> Result<(), NotInlined> {
         let mut pending = Vec::new();
         ty.each_named(&mut |id| pending.push((id, 0)));
+
+        // The search is depth-first, and `enclosing` is the path to the current type.
         let mut enclosing = Vec::new();
         for _ in 0..=MAX_INLINED {
             let Some((id, depth)) = pending.pop() else { return Ok(()) };

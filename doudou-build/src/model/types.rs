@@ -281,12 +281,12 @@ impl Integer {
     /// Whether the number is a value of this type.
     pub(crate) fn contains(self, number: &Number) -> bool {
         let range = match (self.bits, self.signed) {
+            // The number is compared as an `i128`, which can't hold `u128::MAX`.
             (128, false) => 0..=i128::MAX,
             (bits, false) => 0..=(1 << bits) - 1,
             (bits, true) => i128::MIN >> (128 - bits)..=i128::MAX >> (128 - bits),
         };
-        number
-            .as_i128()
-            .is_some_and(|value| range.contains(&value) && (value != 0 || !self.nonzero))
+        let Some(value) = number.as_i128() else { return false };
+        range.contains(&value) && (value != 0 || !self.nonzero)
     }
 }

@@ -7,13 +7,17 @@ use std::process::Command;
 /// commit has the package but not the file. Returns `None` without git or such a commit.
 pub(super) fn text(root: &Path, path: &Path) -> Option<String> {
     let path = path.to_str()?.replace('\\', "/");
-    let listed = |path| git(root, &["ls-tree", "HEAD", "--", path]).map(|entry| !entry.is_empty());
-    if listed(&path)? {
-        git(root, &["cat-file", "-p", &format!("HEAD:./{path}")])
-            .map(|text| text.replace("\r\n", "\n"))
-    } else {
-        listed("Cargo.toml")?.then(String::new)
+    if is_committed(root, &path)? {
+        let text = git(root, &["cat-file", "-p", &format!("HEAD:./{path}")])?;
+        return Some(text.replace("\r\n", "\n"));
     }
+    if is_committed(root, "Cargo.toml")? { Some(String::new()) } else { None }
+}
+
+/// Whether the last commit has a file. Returns `None` if git fails.
+fn is_committed(root: &Path, path: &str) -> Option<bool> {
+    let entry = git(root, &["ls-tree", "HEAD", "--", path])?;
+    Some(!entry.is_empty())
 }
 
 /// Returns git's files that change with a commit or a checkout.
@@ -26,5 +30,8 @@ pub(crate) fn markers(root: &Path) -> Vec<PathBuf> {
 
 fn git(root: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").arg("-C").arg(root).args(arguments).output().ok()?;
-    String::from_utf8(output.stdout).ok().filter(|_| output.status.success())
+    if !output.status.success() {
+        return None;
+    }
+    String::from_utf8(output.stdout).ok()
 }

@@ -9,6 +9,7 @@ const STANDARD: [(&str, &str); 2] = [
     ("google/rpc/error_details.proto", include_str!("standard/error_details.proto")),
 ];
 
+/// Resolves the name of one file in memory, of the [`STANDARD`] files, and of Google's own.
 struct Files {
     name: String,
     text: String,
@@ -16,8 +17,8 @@ struct Files {
 
 impl FileResolver for Files {
     fn open_file(&self, name: &str) -> Result<File, protox::Error> {
-        match STANDARD.into_iter().chain([(&*self.name, &*self.text)]).find(|(own, _)| *own == name)
-        {
+        let mut files = STANDARD.into_iter().chain([(&*self.name, &*self.text)]);
+        match files.find(|(file_name, _)| *file_name == name) {
             Some((_, text)) => File::from_source(name, text),
             None => GoogleFileResolver::new().open_file(name),
         }
@@ -27,7 +28,7 @@ impl FileResolver for Files {
 fn compile(name: &str, text: &str, others: &[&str]) -> Result<Compiler, String> {
     let mut compiler = Compiler::with_file_resolver(Files { name: name.into(), text: text.into() });
     compiler.include_imports(true).include_source_info(true);
-    // Only this format has the line.
+    // Only the `Debug` format of an error has its line number.
     compiler.open_files([name].iter().chain(others)).map_err(|error| format!("{error:?}"))?;
     Ok(compiler)
 }

@@ -5,12 +5,15 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashMap};
+use std::ffi::OsStr;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use protox::prost_reflect::{self as reflect, FieldDescriptor, FileDescriptor};
 
 use super::schema::{
-    Definition, Field, Form, Label, Numbered, Schema, TEXT_FORMATS, UNNUMBERED, signature,
+    Definition, Field, Form, Label, Numbered, PossibleNames, Schema, TEXT_FORMATS, UNNUMBERED,
+    signature,
 };
 use super::{committed, compile};
 use crate::diagnostics::Diagnostic;
@@ -27,6 +30,10 @@ const OPTIONS: i32 = 8;
 const RESERVED_IN_MESSAGE: i32 = 9;
 const RESERVED_IN_ENUM: i32 = 4;
 
+/// The last line of each declaration in a file, by the path of its descriptor.
+type LastLines<'a> = HashMap<&'a [i32], &'a str>;
+
+/// The parts of the previous file that survive a build.
 #[derive(Default)]
 pub(super) struct Lock {
     path: PathBuf,
@@ -41,6 +48,13 @@ pub(super) struct Lock {
     types: BTreeMap<String, Locked>,
 }
 
+/// The reason why a path or its previous file can't be used.
+pub(super) struct ReadError {
+    pub(super) message: String,
+    pub(super) help: &'static str,
+}
+
+/// The numbers of a message or an enum in the previous file.
 #[derive(Default, Clone)]
 struct Locked {
     is_enum: bool,
@@ -48,38 +62,186 @@ struct Locked {
     retired: Vec<Numbered>,
 }
 
+/// The names by which a field finds its previous number.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum MatchBy {
+    Name,
+    NameOrAlias,
+}
+
 impl Locked {
+    fn of_message(message: &reflect::MessageDescriptor, last_lines: &LastLines<'_>) -> Self {
+        let mut fields = Vec::new();
+        for field in message.fields() {
+            let is_scalar =
+                !matches!(field.kind(), reflect::Kind::Message(_) | reflect::Kind::Enum(_));
+            let is_optional = is_scalar && field.supports_presence();
+            let line = last_lines.get(field.path()).unwrap_or(&"");
+            let format = TEXT_FORMATS
+                .into_iter()
+                .map(|(_, format)| format)
+                .find(|format| line.ends_with(&format!("// {format} text")));
+            let signature = signature(&spell(&field), is_optional, format);
+            fields.push(live_number(field.number(), field.name(), signature));
+        }
+
+        let mut retired = Vec::new();
+        for (range, index) in message.reserved_ranges().zip(0..) {
+            let mut path = message.path().to_vec();
+            path.extend([RESERVED_IN_MESSAGE, index]);
+            retired.push(reservation(last_lines, &path, range.start..=range.end - 1));
+        }
+        Self { is_enum: false, fields, retired }
+    }
+
+    fn of_enum(descriptor: &reflect::EnumDescriptor, last_lines: &LastLines<'_>) -> Self {
+        // The value 0 is `UNSPECIFIED`, unless its comment names a variant. The rest of its name is
+        // the prefix of all values.
+        let zero = descriptor.default_value();
+        let zero_line = last_lines.get(zero.path()).unwrap_or(&"");
+        let zero_variant = zero_line.split_once(ZERO).map(|(_, name)| name.to_uppercase());
+        let zero_name = zero_variant.as_deref().unwrap_or("UNSPECIFIED");
+        let prefix = zero.name().strip_suffix(zero_name).unwrap_or(zero.name());
+
+        let mut fields = Vec::new();
+        for value in descriptor.values() {
+            if value.number() != 0 || zero_variant.is_some() {
+                let name = value.name().strip_prefix(prefix).unwrap_or(value.name());
+                fields.push(live_number(value.number().cast_unsigned(), name, "value".to_owned()));
+            }
+        }
+
+        let mut retired = Vec::new();
+        for (range, index) in descriptor.reserved_ranges().zip(0..) {
+            let mut path = descriptor.path().to_vec();
+            path.extend([RESERVED_IN_ENUM, index]);
+            let numbers = range.start().cast_unsigned()..=range.end().cast_unsigned();
+            retired.push(reservation(last_lines, &path, numbers));
+        }
+        // An enum can't reserve 0, so the line of `UNSPECIFIED` names a variant that had it.
+        let former_zero = reservation(last_lines, zero.path(), 0..=0);
+        if !former_zero.name.is_empty() {
+            retired.push(former_zero);
+        }
+        Self { is_enum: true, fields, retired }
+    }
+
     fn all(&self) -> impl Iterator<Item = &Numbered> {
         self.fields.iter().chain(&self.retired)
     }
+
+    /// Removes and returns the previous number of a field. A live number is preferred, then the
+    /// last retired one of a compatible type, then the last retired one of any type.
+    fn claim(&mut self, field: &Field, signature: &str, match_by: MatchBy) -> Option<Numbered> {
+        let has_name = |known: &Numbered| {
+            known.name == field.name
+                || (match_by == MatchBy::NameOrAlias && field.aliases.contains(&known.name))
+        };
+        if let Some(index) = self.fields.iter().position(has_name) {
+            return Some(self.fields.remove(index));
+        }
+
+        let fits = |known: &Numbered| has_name(known) && is_compatible(&known.signature, signature);
+        let compatible = self.retired.iter().rposition(fits);
+        let index = compatible.or_else(|| self.retired.iter().rposition(has_name))?;
+        Some(self.retired.remove(index))
+    }
+}
+
+fn live_number(number: u32, name: &str, signature: String) -> Numbered {
+    Numbered { numbers: number..=number, name: name.to_lowercase(), signature }
+}
+
+/// Describes reserved numbers by the comment `// was SIGNATURE NAME` of the declaration at `path`.
+/// Without such a comment, the name and the signature are empty.
+fn reservation(last_lines: &LastLines<'_>, path: &[i32], numbers: RangeInclusive<u32>) -> Numbered {
+    if let Some(line) = last_lines.get(path)
+        && let Some((_, comment)) = line.split_once("// was ")
+        && let Some((signature, name)) = comment.rsplit_once(' ')
+    {
+        return Numbered { numbers, name: name.to_owned(), signature: signature.to_owned() };
+    }
+    Numbered { numbers, name: String::new(), signature: String::new() }
+}
+
+/// Chooses the numbers of the fields that the previous file lacks.
+struct NewNumbers {
+    /// The numbers of the previous file.
+    taken: Vec<RangeInclusive<u32>>,
+    /// Whether the type is an enum whose variants are serialized as numbers.
+    is_numeric: bool,
+    /// The highest number so far.
+    last: u32,
+}
+
+impl NewNumbers {
+    fn new(definition: &Definition, mut taken: Vec<RangeInclusive<u32>>) -> Self {
+        // In an existing enum, 0 already means `UNSPECIFIED`.
+        if !taken.is_empty() {
+            taken.push(0..=0);
+        }
+        let is_numeric = matches!(definition.form, Form::Enum { is_numeric: true, .. });
+        let mut numbers = Self { taken, is_numeric, last: 0 };
+
+        let previous = numbers.taken.iter().map(|range| *range.end());
+        let new_fields = definition.fields.iter().filter(|field| field.number == UNNUMBERED);
+        let discriminants = new_fields.filter_map(|field| numbers.free_discriminant(field));
+        // The numbers from `UNNUMBERED` on are the bits of negative values.
+        let last = previous.chain(discriminants).filter(|number| *number < UNNUMBERED).max();
+        numbers.last = last.unwrap_or(0);
+        numbers
+    }
+
+    /// Returns the discriminant of a numeric enum's variant, unless that number is taken.
+    fn free_discriminant(&self, field: &Field) -> Option<u32> {
+        if !self.is_numeric {
+            return None;
+        }
+        let number = field.key.parse::<i32>().ok()?.cast_unsigned();
+        let is_taken = self.taken.iter().any(|numbers| numbers.contains(&number));
+        if is_taken || number == UNNUMBERED { None } else { Some(number) }
+    }
+
+    fn choose(&mut self, field: &Field) -> u32 {
+        if let Some(number) = self.free_discriminant(field) {
+            return number;
+        }
+        self.last += 1;
+        self.last
+    }
+}
+
+/// Returns the package of a new file: `users.v1` for `proto/users/v1/users.proto`.
+fn package_of(path: &Path) -> String {
+    let innermost_first = path.iter().rev().skip(1).filter_map(OsStr::to_str);
+    let mut folders: Vec<&str> = innermost_first
+        .take_while(|folder| !matches!(*folder, "proto" | "protos" | "." | ".." | "/"))
+        .collect();
+    folders.reverse();
+    folders.join(".").replace('-', "_")
 }
 
 impl Lock {
-    /// Fails with a message and its help.
-    pub(super) fn read(path: &Path, text: &str) -> Result<Self, (String, &'static str)> {
-        let folders: Vec<_> =
-            path.iter().rev().skip(1).filter_map(|folder| folder.to_str()).collect();
-        let folders =
-            folders.split(|folder| ["proto", "protos", ".", "..", "/"].contains(folder)).next();
-        let package =
-            folders.unwrap_or_default().iter().rev().copied().collect::<Vec<_>>().join(".");
-        let mut lock =
-            Self { path: path.to_owned(), package: package.replace('-', "_"), ..Self::default() };
+    /// Reads the previous `text` of the file at `path`. A blank text stands for a new file.
+    pub(super) fn read(path: &Path, text: &str) -> Result<Self, ReadError> {
+        let mut lock = Self { path: path.to_owned(), package: package_of(path), ..Self::default() };
         let text = text.trim_start_matches('\u{feff}');
         if text.contains(MARKER) {
             let help = "correct the file. After a merge, give the field that no caller knows yet a new number";
-            lock.take(
-                &compile::file(&lock.file_name(), text).map_err(|reason| (reason, help))?,
-                text,
-            );
+            let file = compile::file(&lock.file_name(), text)
+                .map_err(|message| ReadError { message, help })?;
+            lock.load(&file, text);
         } else if !text.trim().is_empty() {
+            let message = "the file exists and was not generated".to_owned();
             let help = "choose another path. The manual's gRPC guide shows how to serve a file of your own";
-            return Err(("the file exists and was not generated".to_owned(), help));
+            return Err(ReadError { message, help });
         }
-        if lock.package.is_empty() || path.extension().is_none_or(|extension| extension != "proto")
-        {
+
+        let is_proto = path.extension().is_some_and(|extension| extension == "proto");
+        if lock.package.is_empty() || !is_proto {
+            let message = "the path must name a package and a .proto file".to_owned();
             let help = "write `.proto(\"proto/users/v1/users.proto\")` for the package `users.v1`";
-            return Err(("the path must name a package and a .proto file".to_owned(), help));
+            return Err(ReadError { message, help });
         }
         Ok(lock)
     }
@@ -90,98 +252,58 @@ impl Lock {
         format!("{}/{name}", self.package.replace('.', "/")).trim_start_matches('/').to_owned()
     }
 
-    fn take(&mut self, file: &FileDescriptor, text: &str) {
+    /// Takes the options, the numbers and the names from a compiled file and its `text`.
+    fn load(&mut self, file: &FileDescriptor, text: &str) {
         let lines: Vec<_> = text.lines().collect();
-        let mut last_lines = HashMap::new();
-        for location in
-            file.file_descriptor_proto().source_code_info.iter().flat_map(|info| &info.location)
-        {
+        let mut last_lines = LastLines::new();
+        let source_info = &file.file_descriptor_proto().source_code_info;
+        for location in source_info.iter().flat_map(|info| &info.location) {
+            // A span is a line and a column for each end. It omits a last line that is the first.
             let ([first, _, last, _] | [first @ last, _, _]) = location.span[..] else { continue };
-            let own = lines.get(first as usize..=last as usize).unwrap_or_default();
+            let declaration = lines.get(first as usize..=last as usize).unwrap_or_default();
             if location.path == [OPTIONS] {
-                self.options.push(own.join("\n"));
+                self.options.push(declaration.join("\n"));
             }
-            last_lines.extend(own.last().map(|line| (&*location.path, line.trim_end())));
+            if let Some(line) = declaration.last() {
+                last_lines.insert(location.path.as_slice(), line.trim_end());
+            }
         }
         self.options.dedup();
-        let retired = |parent: &[i32], place: &[i32], numbers| {
-            let line = last_lines.get(&*[parent, place].concat());
-            let comment = line.and_then(|line| line.split_once("// was ")?.1.rsplit_once(' '));
-            let (signature, name) = comment.unwrap_or_default();
-            Numbered { numbers, name: name.to_owned(), signature: signature.to_owned() }
-        };
-        let live = |number, name: &str, signature| Numbered {
-            numbers: number..=number,
-            name: name.to_lowercase(),
-            signature,
-        };
+
         for message in file.messages() {
-            let fields = message.fields().map(|field| {
-                let is_scalar =
-                    !matches!(field.kind(), reflect::Kind::Message(_) | reflect::Kind::Enum(_));
-                let line = last_lines.get(field.path()).unwrap_or(&"");
-                let format = TEXT_FORMATS
-                    .into_iter()
-                    .map(|(_, format)| format)
-                    .find(|format| line.ends_with(&format!("// {format} text")));
-                let signature =
-                    signature(&spell(&field), is_scalar && field.supports_presence(), format);
-                live(field.number(), field.name(), signature)
-            });
-            let retired = message.reserved_ranges().zip(0..).map(|(range, index)| {
-                retired(message.path(), &[RESERVED_IN_MESSAGE, index], range.start..=range.end - 1)
-            });
-            let locked =
-                Locked { is_enum: false, fields: fields.collect(), retired: retired.collect() };
-            self.types.insert(message.name().to_owned(), locked);
+            self.types.insert(message.name().to_owned(), Locked::of_message(&message, &last_lines));
         }
-        for own in file.enums() {
-            let zero = own.default_value();
-            let line = last_lines.get(zero.path()).unwrap_or(&"");
-            let variant = line.split_once(ZERO).map(|(_, name)| name.to_uppercase());
-            let prefix = zero.name().strip_suffix(variant.as_deref().unwrap_or("UNSPECIFIED"));
-            let prefix = prefix.unwrap_or_else(|| zero.name());
-            let former_zero =
-                Some(retired(zero.path(), &[], 0..=0)).filter(|gone| !gone.name.is_empty());
-            let values = own.values().filter(|value| value.number() != 0 || variant.is_some());
-            let fields = values.map(|value| {
-                let name = value.name().strip_prefix(prefix).unwrap_or(value.name());
-                live(value.number().cast_unsigned(), name, "value".to_owned())
-            });
-            let retired = own.reserved_ranges().zip(0..).map(|(range, index)| {
-                let numbers = range.start().cast_unsigned()..=range.end().cast_unsigned();
-                retired(own.path(), &[RESERVED_IN_ENUM, index], numbers)
-            });
-            let retired = retired.chain(former_zero).collect();
-            let locked = Locked { is_enum: true, fields: fields.collect(), retired };
-            self.types.insert(own.name().to_owned(), locked);
+        for item in file.enums() {
+            self.types.insert(item.name().to_owned(), Locked::of_enum(&item, &last_lines));
         }
         file.package_name().clone_into(&mut self.package);
         self.service = file.services().next().map(|service| service.name().to_owned());
     }
 
     /// Numbers all fields. Returns whether any number is new.
-    pub(super) fn apply(&self, schema: &mut Schema<'_>, found: &mut Vec<Diagnostic>) -> bool {
+    pub(super) fn apply(&self, schema: &mut Schema<'_>, diagnostics: &mut Vec<Diagnostic>) -> bool {
         if let Some(name) = &self.service {
             schema.service.clone_from(name);
         }
+
         let mut unused = self.types.clone();
         let mut has_new = false;
         for index in 0..schema.types.len() {
             let signatures: Vec<_> =
                 schema.types[index].fields.iter().map(|field| schema.signature(field)).collect();
-            let own = &mut schema.types[index];
-            if own.form == Form::Entry {
-                own.fields.iter_mut().zip(1..).for_each(|(field, number)| field.number = number);
+            let definition = &mut schema.types[index];
+            if definition.form == Form::Entry {
+                // In protobuf, the key of a map is always 1 and its value is 2.
+                for (field, number) in definition.fields.iter_mut().zip(1..) {
+                    field.number = number;
+                }
             } else {
-                has_new |= self.number(
-                    own,
-                    &signatures,
-                    unused.remove(&own.name).unwrap_or_default(),
-                    found,
-                );
+                let locked = unused.remove(&definition.name).unwrap_or_default();
+                has_new |= self.number_fields(definition, &signatures, locked, diagnostics);
             }
         }
+
+        // The types that the service no longer uses stay, with all their numbers reserved.
         for (name, Locked { is_enum, fields, retired }) in unused {
             let form =
                 if is_enum { Form::Enum { is_numeric: false, other: None } } else { Form::Struct };
@@ -199,116 +321,134 @@ impl Lock {
         has_new
     }
 
-    fn number(
+    /// Numbers the fields of one type, and retires the `locked` numbers that no field gets.
+    /// `signatures` has an item for each field. Returns whether any number is new.
+    fn number_fields(
         &self,
-        own: &mut Definition,
+        definition: &mut Definition,
         signatures: &[String],
-        locked: Locked,
-        found: &mut Vec<Diagnostic>,
+        mut locked: Locked,
+        diagnostics: &mut Vec<Diagnostic>,
     ) -> bool {
-        let path = self.path.display();
-        if let Some(field) = own.fields.first()
-            && locked.all().next().is_some()
-            && locked.is_enum != matches!(own.form, Form::Enum { .. })
+        let is_enum = matches!(definition.form, Form::Enum { .. });
+        let has_numbers = locked.all().next().is_some();
+        if let Some(field) = definition.fields.first()
+            && has_numbers
+            && locked.is_enum != is_enum
         {
-            if self.committed(&own.name).is_some_and(|known| known.is_empty()) {
-                return self.number(own, signatures, Locked::default(), found);
+            let is_uncommitted =
+                self.committed(&definition.name).is_some_and(|numbers| numbers.is_empty());
+            if !is_uncommitted {
+                diagnostics.push(self.changed_form(&definition.name, field));
+                return false;
             }
-            let message = format!(
-                "`{}` changes between an enum and a message, which breaks gRPC callers",
-                own.name
-            );
-            let help = format!(
-                "add a new type instead; if no caller uses this one yet, delete it and its uses in {path}"
-            );
-            found.push(Diagnostic::error(message, field.span, "").with_help(help));
-            return false;
+            // Callers know only committed numbers, so the type can start afresh.
+            locked = Locked::default();
         }
-        self.settle_names(own, &locked, found);
-        let mut taken: Vec<_> = locked.all().map(|known| known.numbers.clone()).collect();
-        let Locked { fields: mut old, mut retired, .. } = locked;
-        let mut has_new = false;
-        // A field's own name goes before the aliases of others.
-        for by_alias in [false, true] {
-            for (field, signature) in own
-                .fields
-                .iter_mut()
-                .zip(signatures)
-                .filter(|(field, _)| field.number == UNNUMBERED)
-            {
-                let has_name = |known: &Numbered| {
-                    known.name == field.name || by_alias && field.aliases.contains(&known.name)
-                };
-                let fits = |known: &Numbered| {
-                    has_name(known) && is_compatible(&known.signature, signature)
-                };
-                let earlier = retired.iter().rposition(fits).or(retired.iter().rposition(has_name));
-                let known = match (old.iter().position(has_name), earlier) {
-                    (Some(index), _) => old.remove(index),
-                    (None, Some(index)) => retired.remove(index),
-                    (None, None) => continue,
-                };
-                field.number = *known.numbers.start();
-                if !is_compatible(&known.signature, signature) {
-                    has_new = true;
-                    if !self.is_free(&own.name, field.number, signature) {
-                        found.push(self.changed_type(
-                            &own.name,
-                            field,
-                            &known.signature,
-                            signature,
-                        ));
-                    }
-                }
+
+        self.settle_names(definition, &locked, diagnostics);
+        let taken = locked.all().map(|known| known.numbers.clone()).collect();
+        // From here on, `locked` has only the numbers that no field has claimed.
+        let mut has_new = self.reuse_numbers(definition, signatures, &mut locked, diagnostics);
+
+        let mut new_numbers = NewNumbers::new(definition, taken);
+        for (field, signature) in definition.fields.iter_mut().zip(signatures) {
+            if field.number == UNNUMBERED {
+                has_new |= !field.is_implied;
+                field.number = new_numbers.choose(field);
+                diagnostics.extend(self.check_rename(&definition.name, field, signature, &locked));
             }
         }
-        // In an existing enum, 0 already means `UNSPECIFIED`.
-        taken.extend((!taken.is_empty()).then_some(0..=0));
-        let is_numeric = matches!(own.form, Form::Enum { is_numeric: true, .. });
-        let declared = |field: &Field| {
-            let number = field.key.parse().ok().filter(|_| is_numeric).map(i32::cast_unsigned)?;
-            let is_taken = taken.iter().any(|numbers| numbers.contains(&number));
-            (!is_taken && number != UNNUMBERED).then_some(number)
-        };
-        let ends = taken.iter().map(|numbers| *numbers.end());
-        let all = ends.chain(
-            own.fields.iter().filter(|field| field.number == UNNUMBERED).filter_map(declared),
-        );
-        let mut last = all.filter(|number| *number < UNNUMBERED).max().unwrap_or(0);
-        for (field, signature) in
-            own.fields.iter_mut().zip(signatures).filter(|(field, _)| field.number == UNNUMBERED)
-        {
-            has_new |= !field.is_implied;
-            field.number = declared(field).unwrap_or_else(|| {
-                last += 1;
-                last
-            });
-            if field.label != Label::Null
-                && let Some(gone) = old
-                    .iter()
-                    .find(|gone| is_compatible(&gone.signature, signature))
-                    .or(old.first().filter(|_| field.is_nameless))
-            {
-                let number = gone.numbers.start();
-                let warning = self.renumbered(field, gone);
-                if field.is_nameless && !self.is_free(&own.name, *number, "") {
-                    found
-                        .push(Diagnostic::error(warning.message, field.span, "").with_help(format!(
-                        "if you have renamed it, rename it in {path} too; otherwise replace the \
-                         old line with `reserved {number};`"
-                    )));
-                } else if self.predecessor(&own.name, field, signature, &retired).is_none() {
-                    found.push(warning);
-                }
+        for (field, signature) in definition.fields.iter().zip(signatures) {
+            let predecessor = self.predecessor(&definition.name, field, signature, &locked.retired);
+            if let Some(removed) = predecessor {
+                diagnostics.push(self.renumbered(field, removed));
             }
         }
-        for (field, signature) in own.fields.iter().zip(signatures) {
-            let gone = self.predecessor(&own.name, field, signature, &retired);
-            found.extend(gone.map(|gone| self.renumbered(field, gone)));
+
+        definition.retired = [locked.retired, locked.fields].concat();
+        for field in &definition.fields {
+            diagnostics.extend(self.late_alias(field, &definition.retired));
         }
-        own.retired = [retired, old].concat();
-        found.extend(own.fields.iter().filter_map(|field| self.late_alias(field, &own.retired)));
         has_new
+    }
+
+    /// Moves numbers from `locked` to the fields that had them. Returns whether any of these fields
+    /// now has an incompatible type.
+    fn reuse_numbers(
+        &self,
+        definition: &mut Definition,
+        signatures: &[String],
+        locked: &mut Locked,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> bool {
+        let parent = &definition.name;
+        let mut has_changed_type = false;
+        // A field's own name goes before the aliases of others.
+        for match_by in [MatchBy::Name, MatchBy::NameOrAlias] {
+            for (field, signature) in definition.fields.iter_mut().zip(signatures) {
+                if field.number != UNNUMBERED {
+                    continue;
+                }
+                let Some(known) = locked.claim(field, signature, match_by) else { continue };
+                field.number = *known.numbers.start();
+                if is_compatible(&known.signature, signature) {
+                    continue;
+                }
+                has_changed_type = true;
+                if !self.is_free(parent, field.number, signature) {
+                    diagnostics.push(self.changed_type(parent, field, &known.signature, signature));
+                }
+            }
+        }
+        has_changed_type
+    }
+
+    /// Reports a field with a new number if it may be a renamed field of the previous file.
+    /// `unclaimed` has the numbers of that file that no field has kept.
+    fn check_rename(
+        &self,
+        parent: &str,
+        field: &Field,
+        signature: &str,
+        unclaimed: &Locked,
+    ) -> Option<Diagnostic> {
+        if field.label == Label::Null {
+            return None;
+        }
+        let compatible =
+            unclaimed.fields.iter().find(|removed| is_compatible(&removed.signature, signature));
+        let removed = match compatible {
+            Some(removed) => removed,
+            None if field.is_nameless => unclaimed.fields.first()?,
+            None => return None,
+        };
+
+        let number = removed.numbers.start();
+        let warning = self.renumbered(field, removed);
+        // No type fits the empty signature, so this asks whether callers may know the number.
+        if field.is_nameless && !self.is_free(parent, *number, "") {
+            let path = self.path.display();
+            return Some(Diagnostic::error(warning.message, field.span, "").with_help(format!(
+                "if you have renamed it, rename it in {path} too; otherwise replace the \
+                 old line with `reserved {number};`"
+            )));
+        }
+        // `number_fields` warns of the predecessor instead.
+        if self.predecessor(parent, field, signature, &unclaimed.retired).is_some() {
+            return None;
+        }
+        Some(warning)
+    }
+
+    fn changed_form(&self, name: &str, first_field: &Field) -> Diagnostic {
+        let path = self.path.display();
+        let message =
+            format!("`{name}` changes between an enum and a message, which breaks gRPC callers");
+        let help = format!(
+            "add a new type instead; if no caller uses this one yet, delete it and its uses in {path}"
+        );
+        Diagnostic::error(message, first_field.span, "").with_help(help)
     }
 
     fn renumbered(&self, field: &Field, gone: &Numbered) -> Diagnostic {
@@ -330,53 +470,63 @@ impl Lock {
         signature: &str,
         retired: &'a [Numbered],
     ) -> Option<&'a Numbered> {
-        let mut alike =
+        let mut compatible =
             retired.iter().filter(|gone| is_compatible(&gone.signature, signature)).peekable();
-        if field.label == Label::Null || alike.peek().is_none() {
+        // Reading the last commit runs git, so these checks come first.
+        if field.label == Label::Null || compatible.peek().is_none() {
             return None;
         }
-        let known = self.last_commit()?.types.get(parent)?;
-        if known.all().any(|other| other.numbers.contains(&field.number)) {
+        let committed = self.last_commit()?.types.get(parent)?;
+        if committed.all().any(|known| known.numbers.contains(&field.number)) {
             return None;
         }
-        alike.find(|gone| known.fields.iter().any(|live| live.numbers == gone.numbers))
+        compatible.find(|gone| committed.fields.iter().any(|live| live.numbers == gone.numbers))
     }
 
+    /// Returns the file as the last commit has it, or `None` if that is unknown or invalid.
     fn last_commit(&self) -> Option<&Self> {
-        let read = || Self::read(&self.path, &committed::text(&self.root, &self.path)?).ok();
-        self.committed.get_or_init(|| read().map(Box::new)).as_deref()
+        let lock = self.committed.get_or_init(|| {
+            let text = committed::text(&self.root, &self.path)?;
+            Self::read(&self.path, &text).ok().map(Box::new)
+        });
+        lock.as_deref()
     }
 
     /// Returns the numbers of a type in the last commit, or `None` if they are unknown.
     fn committed(&self, name: &str) -> Option<Vec<&Numbered>> {
         let types = &self.last_commit()?.types;
-        match types.get(name) {
-            Some(known) => Some(known.all().collect()),
-            // A type that has left the file may have been renamed to this one.
-            None => types.keys().all(|other| self.types.contains_key(other)).then(Vec::new),
+        if let Some(locked) = types.get(name) {
+            return Some(locked.all().collect());
         }
+        // A type that has left the file may have been renamed to this one.
+        let may_be_renamed = types.keys().any(|other| !self.types.contains_key(other));
+        if may_be_renamed { None } else { Some(Vec::new()) }
     }
 
     /// Whether the last commit lets a number have this type. Each save adds its fields to the file,
     /// but callers know only those that were committed.
     fn is_free(&self, name: &str, number: u32, signature: &str) -> bool {
-        let allows = |known: &&Numbered| {
-            !known.numbers.contains(&number) || is_compatible(&known.signature, signature)
-        };
-        self.committed(name).is_some_and(|known| known.iter().all(allows))
+        let Some(committed) = self.committed(name) else { return false };
+        let mut owners = committed.iter().filter(|known| known.numbers.contains(&number));
+        owners.all(|known| is_compatible(&known.signature, signature))
     }
 
     /// Keeps a variant such as `A-` from exchanging numbers with `A` when one of them comes or goes.
-    fn settle_names(&self, own: &mut Definition, locked: &Locked, found: &mut Vec<Diagnostic>) {
+    fn settle_names(
+        &self,
+        definition: &mut Definition,
+        locked: &Locked,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
         let is_known = |name: &str| locked.all().any(|known| known.name == name);
-        let names: Vec<_> = own.fields.iter().map(|field| field.name.clone()).collect();
-        for field in &mut own.fields {
-            let Some([plain, rust]) = &field.rival_names else { continue };
+        let names: Vec<_> = definition.fields.iter().map(|field| field.name.clone()).collect();
+        for field in &mut definition.fields {
+            let Some(PossibleNames { plain, rust }) = &field.possible_names else { continue };
             if field.name == *plain && is_known(rust) && !names.contains(rust) {
                 field.name = rust.clone();
             } else if field.name == *rust && !is_known(rust) && is_known(plain) {
                 let message = format!("`{}` gets a new gRPC number as `{rust}`", field.key);
-                found.push(Diagnostic::warning(message, field.span, "").with_help(format!(
+                diagnostics.push(Diagnostic::warning(message, field.span, "").with_help(format!(
                     "if callers know it as `{plain}`, exchange the two numbers in {}",
                     self.path.display()
                 )));

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
-use super::schema::{Definition, Field, Form, Kind, Label, Schema};
+use super::schema::{Definition, Field, Form, Kind, Label, PossibleNames, Schema};
 use crate::diagnostics::Span;
 use crate::model::{
     self, Data, Enum, ExternType, Fields, Integer, Service, Tagging, Type, TypeId, TypeKind,
@@ -17,6 +17,8 @@ const MAX_NESTING: usize = 32;
 const WORDS: [&str; 9] =
     ["Base64", "Digits", "Double", "Duration", "Empty", "Float", "Json", "Octets", "Timestamp"];
 
+const CONTAINS_ITSELF: &str = "this type contains itself; give it a named field";
+
 /// The place and the reason of something that protobuf can't carry.
 pub(super) type Refusal = (Span, String);
 pub(super) type Result<T> = std::result::Result<T, Refusal>;
@@ -26,7 +28,9 @@ pub(super) struct Mapper<'a> {
     pub(super) schema: Schema<'a>,
     /// The names of the service and of its methods' messages.
     pub(super) reserved: BTreeSet<String>,
+    /// The index of each declared type in [`Schema::types`].
     declared: HashMap<TypeId, usize>,
+    /// The index of each wrapper message, by its name.
     wrappers: HashMap<String, usize>,
     /// The declared types whose fields aren't mapped yet. Recursion could overflow the stack.
     pending: Vec<TypeId>,
@@ -47,6 +51,7 @@ impl<'a> Mapper<'a> {
         }
     }
 
+    /// Adds a message or an enum, and returns its index.
     pub(super) fn add(&mut self, name: String, form: Form, fields: Vec<Field>) -> usize {
         self.schema.types.push(Definition { name, form, fields, ..Definition::default() });
         self.schema.types.len() - 1
@@ -77,8 +82,12 @@ impl<'a> Mapper<'a> {
                 self.refused.insert(self.declared[&id], refusal);
             }
         }
+        if self.refused.is_empty() {
+            return Ok(());
+        }
+
         let mut seen = BTreeSet::new();
-        let mut pending = if self.refused.is_empty() { Vec::new() } else { messages.to_vec() };
+        let mut pending = messages.to_vec();
         while let Some(index) = pending.pop() {
             if let Some(refusal) = self.refused.get(&index) {
                 return Err(refusal.clone());
@@ -122,38 +131,49 @@ impl<'a> Mapper<'a> {
         depth: usize,
     ) -> Result<(Label, Kind)> {
         if depth > MAX_NESTING {
-            return Err((span, "this type contains itself; give it a named field".to_owned()));
+            return Err((span, CONTAINS_ITSELF.to_owned()));
         }
-        let kind = match self.peel(ty) {
-            (inner, 1..) => return Ok((Label::OrNull, self.single(inner, span, depth + 1)?)),
-            (Type::List(item, _), _) if **item == Type::BYTE => Kind::Known("bytes", "Octets"),
-            (Type::List(item, _), _) => {
+        let (ty, options) = self.peel(ty);
+        if options > 0 {
+            return Ok((Label::OrNull, self.single(ty, span, depth + 1)?));
+        }
+
+        let kind = match ty {
+            Type::List(item, _) if **item == Type::BYTE => Kind::Known("bytes", "Octets"),
+            Type::List(item, _) => {
                 return Ok((Label::Repeated, self.single(item, span, depth + 1)?));
             }
-            (Type::Map(key, value), _) => {
-                let kinds = [self.key(key), self.single(value, span, depth + 1)?];
-                let name = format!("MapOf{}To{}", self.word(kinds[0]), self.word(kinds[1]));
-                let fields = ["key", "value"].into_iter().zip(kinds);
-                let fields =
-                    fields.map(|(name, kind)| Field::new(name, "", span, (Label::Plain, kind)));
-                return Ok((
-                    Label::Map,
-                    Kind::Defined(self.add(name, Form::Entry, fields.collect())),
-                ));
+            Type::Map(key, value) => {
+                let key = self.key(key);
+                let value = self.single(value, span, depth + 1)?;
+                return Ok((Label::Map, self.add_entry(key, value, span)));
             }
-            (Type::Named(id), _) if self.service.type_def(*id).is_json_text() => Kind::JSON,
-            (Type::Named(id), _) => self.declare(*id),
-            (ty, _) => scalar(ty).ok_or((span, "a file needs HTTP".to_owned()))?,
+            Type::Named(id) if self.service.type_def(*id).is_json_text() => Kind::JSON,
+            Type::Named(id) => self.declare(*id),
+            ty => scalar(ty).ok_or((span, "a file needs HTTP".to_owned()))?,
         };
-        Ok((if kind == Kind::EMPTY { Label::OrNull } else { Label::Plain }, kind))
+        let label = if kind == Kind::EMPTY { Label::OrNull } else { Label::Plain };
+        Ok((label, kind))
+    }
+
+    /// Adds the message for the entries of a map.
+    fn add_entry(&mut self, key: Kind, value: Kind, span: Span) -> Kind {
+        let name = format!("MapOf{}To{}", self.word(key), self.word(value));
+        let fields = vec![
+            Field::new("key", "", span, (Label::Plain, key)),
+            Field::new("value", "", span, (Label::Plain, value)),
+        ];
+        Kind::Defined(self.add(name, Form::Entry, fields))
     }
 
     /// Maps the type of a field that may be absent.
     pub(super) fn optional(&mut self, ty: &'a Type, span: Span) -> Result<(Label, Kind)> {
-        Ok((Label::Optional, self.single(self.peel(ty).0, span, 0)?))
+        let (inner, _) = self.peel(ty);
+        Ok((Label::Optional, self.single(inner, span, 0)?))
     }
 
-    /// Maps a type for a place that takes no label, such as the item of a list.
+    /// Maps a type for a place that takes no label, such as the item of a list. A type that needs
+    /// a label is wrapped in a message.
     pub(super) fn single(&mut self, ty: &'a Type, span: Span, depth: usize) -> Result<Kind> {
         let (label, kind) = self.plain(ty, span, depth)?;
         let (prefix, field) = match label {
@@ -179,11 +199,12 @@ impl<'a> Mapper<'a> {
         }
     }
 
-    /// protobuf allows only integers, booleans and strings as keys.
+    /// Maps the key of a map. protobuf allows only integers, booleans and strings as keys.
     fn key(&self, ty: &'a Type) -> Kind {
-        let kind = match self.peel(ty).0 {
-            Type::Named(id) if let TypeKind::Enum(own) = &self.service.type_def(*id).kind => {
-                own.repr.map(integer)
+        let (ty, _) = self.peel(ty);
+        let kind = match ty {
+            Type::Named(id) if let TypeKind::Enum(item) = &self.service.type_def(*id).kind => {
+                item.repr.map(integer)
             }
             ty => scalar(ty),
         };
@@ -195,11 +216,14 @@ impl<'a> Mapper<'a> {
         }
     }
 
+    /// Returns the name of a type in the file. A reserved name gets the suffix `Data`.
     fn name(&self, written: &str) -> String {
         let name = written.to_upper_camel_case();
         if self.reserved.contains(&name) || WORDS.contains(&&*name) { name + "Data" } else { name }
     }
 
+    /// Returns the kind of a declared type. At its first use, this adds an empty definition, which
+    /// [`complete`](Self::complete) fills.
     fn declare(&mut self, id: TypeId) -> Kind {
         if !self.declared.contains_key(&id) {
             let index =
@@ -210,25 +234,18 @@ impl<'a> Mapper<'a> {
         Kind::Defined(self.declared[&id])
     }
 
+    /// Fills the definition of a declared type.
     fn define(&mut self, id: TypeId) -> Result<()> {
         let def = self.service.type_def(id);
+        if !def.name.is_ascii() {
+            return Err((def.span, "its name isn't ASCII".to_owned()));
+        }
         let (form, fields) = match &def.kind {
-            _ if !def.name.is_ascii() => return Err((def.span, "its name isn't ASCII".to_owned())),
             TypeKind::Struct(fields) => (Form::Struct, self.fields(fields, def.span, 0)?),
-            TypeKind::Tuple(own) => {
-                let item = |field: &'a model::Field| {
-                    let ty = self.plain(&field.ty.ty, field.span, 0)?;
-                    let name = format!("item{}", field.name);
-                    Ok(Field::new(&field.name, &name, field.span, ty).described(&field.docs, &[]))
-                };
-                (Form::Tuple, own.fields.iter().map(item).collect::<Result<_>>()?)
-            }
-            TypeKind::Enum(own) => self.variants(own, &def.name)?,
+            TypeKind::Tuple(items) => (Form::Tuple, self.tuple_items(items)?),
+            TypeKind::Enum(item) => self.variants(item, &def.name)?,
             TypeKind::Newtype(..) | TypeKind::Reply(_) => {
-                return Err((
-                    def.span,
-                    "this type contains itself; give it a named field".to_owned(),
-                ));
+                return Err((def.span, CONTAINS_ITSELF.to_owned()));
             }
         };
         let definition = &mut self.schema.types[self.declared[&id]];
@@ -238,21 +255,27 @@ impl<'a> Mapper<'a> {
         Ok(())
     }
 
-    fn fields(&mut self, own: &'a Fields, span: Span, depth: usize) -> Result<Vec<Field>> {
-        let tag = own
-            .tag
-            .iter()
-            .map(|(key, _)| Field::new(key, "tag", span, (Label::Plain, Kind::STRING)));
-        let mut all: Vec<_> = tag.map(|tag| Field { read_only: true, ..tag }).collect();
-        for field in &own.fields {
+    /// Maps the fields of a tuple to `item0`, `item1` and so on.
+    fn tuple_items(&mut self, items: &'a Fields) -> Result<Vec<Field>> {
+        let mut fields = Vec::new();
+        for item in &items.fields {
+            let ty = self.plain(&item.ty.ty, item.span, 0)?;
+            let name = format!("item{}", item.name);
+            fields.push(Field::new(&item.name, &name, item.span, ty).described(&item.docs, &[]));
+        }
+        Ok(fields)
+    }
+
+    /// Maps the fields of a struct or a variant, including its tag and its flattened structs.
+    fn fields(&mut self, declared: &'a Fields, span: Span, depth: usize) -> Result<Vec<Field>> {
+        let mut fields = Vec::new();
+        if let Some((key, _)) = &declared.tag {
+            let tag = Field::new(key, "tag", span, (Label::Plain, Kind::STRING));
+            fields.push(Field { read_only: true, ..tag });
+        }
+        for field in &declared.fields {
             if field.flatten {
-                let inner = self.struct_of(&field.ty.ty).filter(|_| depth < MAX_NESTING);
-                let reason = "only a struct can be flattened into a message";
-                let inner = inner.ok_or((field.span, reason.to_owned()))?;
-                let inner = self.fields(inner, field.span, depth + 1)?.into_iter();
-                all.extend(
-                    inner.map(|own| Field { read_only: own.read_only || field.read_only, ..own }),
-                );
+                fields.extend(self.flattened(field, depth)?);
                 continue;
             }
             let ty = self.member(field)?;
@@ -262,19 +285,34 @@ impl<'a> Mapper<'a> {
                 omitted: omitted_default(field, ty),
                 ..Field::new(&field.wire, &field.name, field.span, ty)
             };
-            let null = (mapped.label == Label::Nullable).then(|| {
-                let ty = (Label::Null, Kind::Known("google.protobuf.NullValue", ""));
-                let aliases: Vec<_> =
-                    field.aliases.iter().map(|alias| format!("{alias}_null")).collect();
-                Field::new("", &format!("{}_null", mapped.name), field.span, ty)
-                    .described("", &aliases)
-            });
-            all.push(mapped.described(&field.docs, &field.aliases));
-            all.extend(null);
+            let mapped = mapped.described(&field.docs, &field.aliases);
+            if mapped.label == Label::Nullable {
+                let null = null_field(&mapped.name, field);
+                fields.extend([mapped, null]);
+            } else {
+                fields.push(mapped);
+            }
         }
-        Ok(all)
+        Ok(fields)
     }
 
+    /// Maps the fields of the struct in a `#[serde(flatten)]` field.
+    fn flattened(&mut self, field: &'a model::Field, depth: usize) -> Result<Vec<Field>> {
+        let inner = match self.struct_of(&field.ty.ty) {
+            Some(inner) if depth < MAX_NESTING => inner,
+            _ => {
+                let reason = "only a struct can be flattened into a message";
+                return Err((field.span, reason.to_owned()));
+            }
+        };
+        let mut fields = self.fields(inner, field.span, depth + 1)?;
+        for mapped in &mut fields {
+            mapped.read_only |= field.read_only;
+        }
+        Ok(fields)
+    }
+
+    /// Returns the fields of a struct, or of a newtype of one.
     fn struct_of(&self, ty: &'a Type) -> Option<&'a Fields> {
         let (Type::Named(id), 0) = self.peel(ty) else { return None };
         if let TypeKind::Struct(fields) = &self.service.type_def(*id).kind {
@@ -288,85 +326,102 @@ impl<'a> Mapper<'a> {
     fn member(&mut self, field: &'a model::Field) -> Result<(Label, Kind)> {
         let model::Field { ty, span, default, .. } = field;
         let (inner, options) = self.peel(&ty.ty);
+
+        // protobuf reads an absent list or map as empty, so an empty default needs no `optional`.
+        let is_collection = options == 0 && matches!(inner, Type::List(..) | Type::Map(..));
         let default = default.as_ref().map(ToString::to_string);
-        let is_empty = matches!(default.as_deref(), Some("[]" | "{}"));
-        let hides_null = !ty.never_null && field.has_default && !field.defaults_to_null;
-        match options {
-            0 if is_empty && matches!(inner, Type::List(..) | Type::Map(..)) => {
-                self.plain(inner, *span, 0)
-            }
-            _ if field.required || field.read_only => self.plain(&ty.ty, *span, 0),
-            1.. if options > 1 || ty.is_maybe() || hides_null => {
-                Ok((Label::Nullable, self.single(inner, *span, 0)?))
-            }
-            _ => self.optional(inner, *span),
+        if is_collection && matches!(default.as_deref(), Some("[]" | "{}")) {
+            return self.plain(inner, *span, 0);
         }
+        if field.required || field.read_only {
+            return self.plain(&ty.ty, *span, 0);
+        }
+
+        // If an absent value isn't the same as `null`, a caller needs a way to send `null`.
+        let hides_null = !ty.never_null && field.has_default && !field.defaults_to_null;
+        let null_differs = options > 1 || ty.is_maybe() || hides_null;
+        if options > 0 && null_differs {
+            return Ok((Label::Nullable, self.single(inner, *span, 0)?));
+        }
+        self.optional(inner, *span)
     }
 
-    fn variants(&mut self, own: &'a Enum, name: &str) -> Result<(Form, Vec<Field>)> {
-        let form = match own.tagging.clone() {
-            _ if own.is_text() => {
-                let other = own.variants.iter().find(|variant| variant.other);
-                Form::Enum {
-                    is_numeric: own.repr.is_some(),
-                    other: other.map(|other| other.wire.clone()),
-                }
-            }
-            // `plain` declares no untagged enum.
-            Tagging::External | Tagging::Untagged => Form::External,
-            Tagging::Internal { tag } => Form::Internal(tag),
-            Tagging::Adjacent { tag, content } => Form::Adjacent(tag, content),
-        };
-        let mut all = Vec::new();
-        for (variant, mut field) in own.variants.iter().zip(named_variants(own)) {
+    /// Maps the variants of the enum `name` to the values of an enum or the fields of a message.
+    fn variants(&mut self, item: &'a Enum, name: &str) -> Result<(Form, Vec<Field>)> {
+        let form = enum_form(item);
+        let mut fields = Vec::new();
+        for (variant, mut field) in item.variants.iter().zip(named_variants(item)) {
             let span = variant.span;
             match &variant.data {
-                Data::None if own.is_text() && field.name == "unspecified" => {
+                // `UNSPECIFIED` is the name of the value 0.
+                Data::None if item.is_text() && field.name == "unspecified" => {
                     field.name += "_value";
                 }
-                Data::None if own.is_text() => {}
+                Data::None if item.is_text() => {}
                 Data::None => {
-                    field = Field { label: Label::UnitVariant, kind: Kind::EMPTY, ..field }
+                    field.label = Label::UnitVariant;
+                    field.kind = Kind::EMPTY;
                 }
                 Data::Value(value) => {
                     if matches!(form, Form::Internal(_)) && self.struct_of(&value.ty).is_none() {
-                        return Err((
-                            span,
-                            "beside a `tag`, a variant must hold a struct".to_owned(),
-                        ));
+                        let reason = "beside a `tag`, a variant must hold a struct";
+                        return Err((span, reason.to_owned()));
                     }
                     field.kind = self.single(&value.ty, span, 0)?;
                 }
-                Data::Fields(fields) => {
-                    let fields = distinct(self.fields(fields, span, 0)?)?;
+                Data::Fields(declared) => {
+                    let members = distinct(self.fields(declared, span, 0)?)?;
                     let name = self.name(&format!("{name}_{}", field.name));
-                    field.kind = Kind::Defined(self.add(name, Form::Struct, fields));
+                    field.kind = Kind::Defined(self.add(name, Form::Struct, members));
                 }
             }
-            all.push(field.described(&variant.docs, &variant.aliases));
+            fields.push(field.described(&variant.docs, &variant.aliases));
         }
-        Ok((form, all))
+        Ok((form, fields))
+    }
+}
+
+/// Returns the field that stands for `null` in a [`Label::Nullable`] field, whose name in the file
+/// is `name`.
+fn null_field(name: &str, field: &model::Field) -> Field {
+    let ty = (Label::Null, Kind::Known("google.protobuf.NullValue", ""));
+    let aliases: Vec<_> = field.aliases.iter().map(|alias| format!("{alias}_null")).collect();
+    Field::new("", &format!("{name}_null"), field.span, ty).described("", &aliases)
+}
+
+fn enum_form(item: &Enum) -> Form {
+    if item.is_text() {
+        let other = item.variants.iter().find(|variant| variant.other);
+        let other = other.map(|variant| variant.wire.clone());
+        return Form::Enum { is_numeric: item.repr.is_some(), other };
+    }
+    match item.tagging.clone() {
+        // `plain` declares no untagged enum.
+        Tagging::External | Tagging::Untagged => Form::External,
+        Tagging::Internal { tag } => Form::Internal(tag),
+        Tagging::Adjacent { tag, content } => Form::Adjacent(tag, content),
     }
 }
 
 /// Returns a field for each variant. Keys that give the same name, such as `A` and `A-`, are
 /// replaced with the names in Rust.
-fn named_variants(own: &Enum) -> Vec<Field> {
-    let mut fields: Vec<_> = own
-        .variants
-        .iter()
-        .map(|variant| {
-            Field::new(&variant.wire, &variant.ident, variant.span, (Label::Variant, Kind::VALUE))
-        })
-        .collect();
+fn named_variants(item: &Enum) -> Vec<Field> {
+    let mut fields = Vec::new();
     let mut uses = HashMap::<String, usize>::new();
-    for field in &fields {
+    for variant in &item.variants {
+        let ty = (Label::Variant, Kind::VALUE);
+        let field = Field::new(&variant.wire, &variant.ident, variant.span, ty);
+        // protoc compares names without their underscores.
         *uses.entry(field.name.replace('_', "")).or_default() += 1;
+        fields.push(field);
     }
-    for (field, variant) in fields.iter_mut().zip(&own.variants) {
+
+    for (field, variant) in fields.iter_mut().zip(&item.variants) {
         let rust = variant.ident.trim_start_matches("r#").to_snake_case();
-        if field.key.ends_with(|last: char| !last.is_alphanumeric()) && field.name != rust {
-            field.rival_names = Some([field.name.clone(), rust.clone()]);
+        let ends_in_sign = field.key.ends_with(|last: char| !last.is_alphanumeric());
+        if ends_in_sign && field.name != rust {
+            field.possible_names =
+                Some(PossibleNames { plain: field.name.clone(), rust: rust.clone() });
         }
         if uses[&field.name.replace('_', "")] > 1 {
             field.name = rust;
@@ -377,8 +432,10 @@ fn named_variants(own: &Enum) -> Vec<Field> {
 
 /// Returns the default that serde may omit, unless protobuf's callers read an absent field as that.
 fn omitted_default(field: &model::Field, (label, kind): (Label, Kind)) -> Option<String> {
-    let is_omitted = !field.always_written && !field.write_only && !field.required;
-    let json = field.default.as_ref().filter(|_| is_omitted)?.to_string();
+    if field.always_written || field.write_only || field.required {
+        return None;
+    }
+    let json = field.default.as_ref()?.to_string();
     let is_zero = matches!(kind, Kind::Known(..))
         && kind != Kind::DIGITS
         && matches!(&*json, "false" | "0" | "0.0" | "\"\"" | "[]");
@@ -394,11 +451,10 @@ pub(super) fn distinct(fields: Vec<Field>) -> Result<Vec<Field>> {
     let mut names = BTreeSet::new();
     for Field { name, span, .. } in &fields {
         if !name.is_ascii() || !name.starts_with(char::is_alphabetic) {
-            return Err((
-                *span,
-                "a name must be ASCII, and begin with a letter; rename it".to_owned(),
-            ));
-        } else if !names.insert(name.replace('_', "")) {
+            let reason = "a name must be ASCII, and begin with a letter; rename it";
+            return Err((*span, reason.to_owned()));
+        }
+        if !names.insert(name.replace('_', "")) {
             return Err((*span, format!("the message would have `{name}` twice; rename one")));
         }
     }
@@ -418,7 +474,7 @@ fn integer(Integer { bits, signed, .. }: Integer) -> Kind {
 fn scalar(ty: &Type) -> Option<Kind> {
     Some(match ty {
         Type::Bool => Kind::Known("bool", "Bool"),
-        Type::Integer(own) => integer(*own),
+        Type::Integer(ty) => integer(*ty),
         Type::Float(32) => Kind::Known("float", "Float"),
         Type::Float(_) => Kind::Known("double", "Double"),
         Type::Char | Type::String => Kind::STRING,
@@ -427,14 +483,16 @@ fn scalar(ty: &Type) -> Option<Kind> {
         _ if ty.is_built_in("Duration") => {
             Kind::Known("google.protobuf.Duration", "Message(&DURATION)")
         }
-        Type::Extern(own) => return foreign(own),
+        Type::Extern(ty) => return foreign(ty),
         _ => return None,
     })
 }
 
 fn foreign(ty: &ExternType) -> Option<Kind> {
+    if ty.is_json_text() {
+        return Some(Kind::JSON);
+    }
     match (ty.kind, ty.format.as_deref()) {
-        _ if ty.is_json_text() => Some(Kind::JSON),
         (Some("boolean"), _) => scalar(&Type::Bool),
         (Some("number"), _) => scalar(&Type::Float(64)),
         (Some("integer"), format) => {

@@ -36,39 +36,50 @@ pub struct Proto {
 
 impl Proto {
     /// Generates the file at `path`, as build.rs spells it, with the numbers of its `previous` text.
-    /// `root` is the folder of the package. Returns `None` after adding an error to `found`.
+    /// `root` is the folder of the package. Returns `None` after adding an error to `diagnostics`.
     pub fn new(
         service: &Service,
         root: &Path,
         path: &Path,
         previous: &str,
-        found: &mut Vec<Diagnostic>,
+        diagnostics: &mut Vec<Diagnostic>,
     ) -> Option<Self> {
-        let fail = |message: String, help: &str| {
+        let file_error = |message: String, help: &str| {
             Diagnostic::error(format!("{}: {message}", path.display()), service.span, "")
                 .with_help(help)
         };
-        let has_errors =
-            |found: &[Diagnostic]| found.iter().any(|own| own.severity == Severity::Error);
-        let mut lock = Lock::read(path, &previous.replace("\r\n", "\n").replace('\r', "\n"))
-            .map_err(|(message, help)| found.push(fail(message, help)))
-            .ok()?;
+
+        let previous = previous.replace("\r\n", "\n").replace('\r', "\n");
+        let mut lock = match Lock::read(path, &previous) {
+            Ok(lock) => lock,
+            Err(error) => {
+                diagnostics.push(file_error(error.message, error.help));
+                return None;
+            }
+        };
         root.clone_into(&mut lock.root);
-        let mut schema = methods::map(service, found);
-        if has_errors(found) {
+
+        let mut schema = methods::map(service, diagnostics);
+        if has_errors(diagnostics) {
             return None;
         }
-        let has_new_numbers = lock.apply(&mut schema, found);
-        if has_errors(found) {
+        let has_new_numbers = lock.apply(&mut schema, diagnostics);
+        if has_errors(diagnostics) {
             return None;
         }
+
         let text = text::emit(service, &schema, &lock);
-        let help = "rename one of them in Rust, or leave the method out with `#[grpc(skip)]`";
-        let descriptors = compile::descriptors(&lock.file_name(), &text)
-            .map_err(|reason| {
-                found.push(fail(format!("the new file would be invalid: {reason}"), help));
-            })
-            .ok()?;
+        let descriptors = match compile::descriptors(&lock.file_name(), &text) {
+            Ok(descriptors) => descriptors,
+            Err(reason) => {
+                diagnostics.push(file_error(
+                    format!("the new file would be invalid: {reason}"),
+                    "rename one of them in Rust, or leave the method out with `#[grpc(skip)]`",
+                ));
+                return None;
+            }
+        };
+
         let name = format!("{}.{}", lock.package, schema.service);
         let paths = schema
             .rpcs
@@ -77,4 +88,8 @@ impl Proto {
         let tables = tables::emit(service, &schema, &name);
         Some(Self { text, paths: paths.collect(), has_new_numbers, descriptors, tables })
     }
+}
+
+fn has_errors(diagnostics: &[Diagnostic]) -> bool {
+    diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error)
 }

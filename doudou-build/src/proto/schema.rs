@@ -19,8 +19,10 @@ pub(super) struct Rpc<'a> {
     pub(super) method: &'a Method,
     /// The index of the method in the trait.
     pub(super) index: usize,
-    /// The indices of the request and the response in [`Schema::types`].
-    pub(super) messages: [usize; 2],
+    /// The index of the request message in [`Schema::types`].
+    pub(super) request: usize,
+    /// The index of the response message in [`Schema::types`].
+    pub(super) response: usize,
     /// The statuses of each result, and whether its body is JSON.
     pub(super) results: Vec<(RangeInclusive<u16>, bool)>,
     pub(super) is_stream: bool,
@@ -34,6 +36,7 @@ pub(super) struct Definition {
     pub(super) form: Form,
     /// The fields of a message, or the values of an enum without their common prefix.
     pub(super) fields: Vec<Field>,
+    /// The numbers that the file reserves.
     pub(super) retired: Vec<Numbered>,
     /// Whether only the previous file has it. It stays, for the sake of its numbers.
     pub(super) is_unused: bool,
@@ -81,8 +84,17 @@ pub(super) struct Field {
     pub(super) omitted: Option<String>,
     /// Whether this is a result that has a custom serializer.
     pub(super) is_custom: bool,
-    /// For a key such as `A-`: the name without its signs, and the name in Rust.
-    pub(super) rival_names: Option<[String; 2]>,
+    /// Set for a variant whose key ends in a sign, such as `A-`.
+    pub(super) possible_names: Option<PossibleNames>,
+}
+
+/// The two names that a variant such as `A-` can have in the file.
+#[derive(Clone)]
+pub(super) struct PossibleNames {
+    /// The key without its signs. The variant `A` gets the same name.
+    pub(super) plain: String,
+    /// The name in Rust, in snake case.
+    pub(super) rust: String,
 }
 
 /// The number of a field that has none yet. It is `i32::MIN`, because an enum's value may be 0.
@@ -108,7 +120,7 @@ impl Field {
             number: UNNUMBERED,
             omitted: None,
             is_custom: false,
-            rival_names: None,
+            possible_names: None,
         }
     }
 
@@ -163,9 +175,19 @@ pub(super) struct Numbered {
 pub(super) const TEXT_FORMATS: [(Kind, &str); 2] =
     [(Kind::JSON, "JSON"), (Kind::DIGITS, "integer")];
 
+/// Formats the type that a number is locked to, such as `optional string (JSON)`.
 pub(super) fn signature(spelled: &str, is_optional: bool, format: Option<&str>) -> String {
-    let format = format.map(|format| format!(" ({format})")).unwrap_or_default();
-    [if is_optional { "optional " } else { "" }, spelled, &format].concat()
+    let label = if is_optional { "optional " } else { "" };
+    match format {
+        Some(format) => format!("{label}{spelled} ({format})"),
+        None => format!("{label}{spelled}"),
+    }
+}
+
+/// The kinds of the two fields of a [`Form::Entry`].
+struct EntryKinds {
+    key: Kind,
+    value: Kind,
 }
 
 impl Schema<'_> {
@@ -176,7 +198,8 @@ impl Schema<'_> {
         }
     }
 
-    /// Returns all that a field's number stands for. A caller sends a zero only if the field is optional.
+    /// Returns the type that a field's number is locked to. It includes the `optional` of a scalar,
+    /// because a caller sends a zero only if the field is optional.
     pub(super) fn signature(&self, field: &Field) -> String {
         let is_scalar = matches!(field.kind, Kind::Known(name, _) if !name.contains('.'))
             && field.kind != Kind::VALUE;
@@ -184,20 +207,27 @@ impl Schema<'_> {
         signature(&self.spell(field), is_optional, self.text_format(field))
     }
 
+    /// Returns the name from [`TEXT_FORMATS`] for a field, or for the values of a map.
     pub(super) fn text_format(&self, field: &Field) -> Option<&'static str> {
         let value = match (field.label, field.kind) {
-            (Label::Map, Kind::Defined(entry)) => self.types[entry].fields[1].kind,
+            (Label::Map, Kind::Defined(entry)) => self.entry_kinds(entry).value,
             (_, kind) => kind,
         };
-        TEXT_FORMATS.into_iter().find_map(|(kind, format)| (kind == value).then_some(format))
+        let (_, format) = TEXT_FORMATS.into_iter().find(|(kind, _)| *kind == value)?;
+        Some(format)
+    }
+
+    fn entry_kinds(&self, entry: usize) -> EntryKinds {
+        let fields = &self.types[entry].fields;
+        EntryKinds { key: fields[0].kind, value: fields[1].kind }
     }
 
     /// Returns the type of a field as the file spells it, without `optional`.
     pub(super) fn spell(&self, field: &Field) -> String {
         match (field.label, field.kind) {
             (Label::Map, Kind::Defined(entry)) => {
-                let name = |index: usize| self.name_of(self.types[entry].fields[index].kind);
-                format!("map<{}, {}>", name(0), name(1))
+                let EntryKinds { key, value } = self.entry_kinds(entry);
+                format!("map<{}, {}>", self.name_of(key), self.name_of(value))
             }
             (Label::Repeated, kind) => format!("repeated {}", self.name_of(kind)),
             (_, kind) => self.name_of(kind).to_owned(),

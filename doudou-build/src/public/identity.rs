@@ -1,7 +1,7 @@
-//! Finds the types that several services share, and names the others apart.
+//! Finds the types that several services share, and gives the others unique names.
 //!
 //! Two types are one if they have the same name, wire format and rules. Their Rust paths and their
-//! comments may differ. The `of_*` functions write what counts as a text.
+//! comments may differ. Each `of_*` function returns a key: a text that is equal for equal items.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -19,8 +19,8 @@ pub(super) struct Owners {
     pub(super) errors: Vec<String>,
 }
 
-/// Numbers the types so that equal ones have one number. Classes are split until none changes,
-/// which also ends for recursive types.
+/// Returns the equivalence class of each type: equal types have the same number. All types start in
+/// one class, and classes are split until none changes. This also terminates for recursive types.
 pub(super) fn classes(types: &[TypeDef]) -> Vec<usize> {
     let mut classes = vec![0; types.len()];
     loop {
@@ -40,81 +40,85 @@ fn numbered(keys: impl Iterator<Item = String>) -> Vec<usize> {
 
 /// Keeps one of each used type and error enum, and makes the names unique.
 pub(super) fn share(service: &mut Service, classes: &[usize], owners: &Owners) {
-    let alike = numbered(service.errors.iter().map(|error| of_error(error, classes)));
+    let error_classes = numbered(service.errors.iter().map(|error| of_error(error, classes)));
     let used = service.methods.iter().filter_map(|method| method.error);
-    let (errors, places) = representatives(used, &alike);
-    service.errors = errors.iter().map(|index| service.errors[*index].clone()).collect();
+    let errors = representatives(used, &error_classes);
+    service.errors = errors.kept.iter().map(|index| service.errors[*index].clone()).collect();
     for method in &mut service.methods {
-        method.error = method.error.map(|index| places[&alike[index]]);
+        method.error = method.error.map(|index| errors.position_of_class[&error_classes[index]]);
     }
 
+    // This visit only collects the types, and renumbers none.
     let mut roots = Vec::new();
     visit::roots(service, &mut |id| {
         roots.push(Type::Named(id));
         id
     });
     let used = reachable(roots.iter(), &service.types).into_iter().map(|id| id.0);
-    let (types, places) = representatives(used, classes);
-    service.types = types.iter().map(|index| service.types[*index].clone()).collect();
-    visit::service(service, &mut |id| TypeId(places[&classes[id.0]]));
+    let types = representatives(used, classes);
+    service.types = types.kept.iter().map(|index| service.types[*index].clone()).collect();
+    visit::service(service, &mut |id| TypeId(types.position_of_class[&classes[id.0]]));
 
-    let of_types = types.iter().map(|index| owners.types[*index].clone());
-    let of_errors = errors.iter().map(|index| owners.errors[*index].clone());
-    rename(service, of_types, of_errors);
-    // It was chosen for the types of one member.
+    let type_owners = types.kept.iter().map(|index| owners.types[*index].clone());
+    let error_owners = errors.kept.iter().map(|index| owners.errors[*index].clone());
+    rename(service, type_owners, error_owners);
+    // The cached name was chosen for the types of one member.
     service.problem_schema.take();
 }
 
-/// Returns the first used member of each class, and the position of each class in that list.
-fn representatives(
-    used: impl Iterator<Item = usize>,
-    classes: &[usize],
-) -> (Vec<usize>, BTreeMap<usize, usize>) {
-    let mut seen = BTreeSet::new();
-    let kept: Vec<_> = used.filter(|index| seen.insert(classes[*index])).collect();
-    let places = kept.iter().map(|index| classes[*index]).zip(0..).collect();
-    (kept, places)
+/// One item for each class that is used.
+struct Representatives {
+    /// The index of the first used item of each class.
+    kept: Vec<usize>,
+    /// The position in `kept` for each class.
+    position_of_class: BTreeMap<usize, usize>,
 }
 
-/// Prefixes namesakes with their owners. The schemas of variants follow their enum.
+fn representatives(used: impl Iterator<Item = usize>, classes: &[usize]) -> Representatives {
+    let mut seen = BTreeSet::new();
+    let kept: Vec<_> = used.filter(|index| seen.insert(classes[*index])).collect();
+    let position_of_class = kept.iter().map(|index| classes[*index]).zip(0..).collect();
+    Representatives { kept, position_of_class }
+}
+
+/// Prefixes namesakes with their owners. The schemas of variants are renamed with their enum.
 fn rename(
     service: &mut Service,
-    of_types: impl Iterator<Item = String>,
-    of_errors: impl Iterator<Item = String>,
+    type_owners: impl Iterator<Item = String>,
+    error_owners: impl Iterator<Item = String>,
 ) {
-    let types = distinct(of_types.zip(service.types.iter().map(|ty| ty.name.clone())));
-    let errors = distinct(of_errors.zip(service.errors.iter().map(|error| error.name.clone())));
-    let mut taken: BTreeSet<_> = types.clone().into_iter().collect();
-    let mut follow = |schema: &mut String, old: &str, new: &str| {
-        *schema = unique(&schema.replacen(old, new, 1), &mut taken);
-    };
-    for (ty, name) in service.types.iter_mut().zip(types) {
+    let type_names = distinct(type_owners.zip(service.types.iter().map(|ty| ty.name.clone())));
+    let error_names =
+        distinct(error_owners.zip(service.errors.iter().map(|error| error.name.clone())));
+
+    let mut taken: BTreeSet<_> = type_names.iter().cloned().collect();
+    for (ty, name) in service.types.iter_mut().zip(type_names) {
         if let TypeKind::Enum(item) = &mut ty.kind
             && item.has_tag()
         {
-            item.variants
-                .iter_mut()
-                .for_each(|variant| follow(&mut variant.schema, &ty.name, &name));
+            for variant in &mut item.variants {
+                variant.schema = unique(&variant.schema.replacen(&ty.name, &name, 1), &mut taken);
+            }
         }
         ty.name = name;
     }
-    for (error, name) in service.errors.iter_mut().zip(errors) {
+    for (error, name) in service.errors.iter_mut().zip(error_names) {
         for variant in &mut error.variants {
-            follow(&mut variant.schema, &error.name, &name);
+            variant.schema = unique(&variant.schema.replacen(&error.name, &name, 1), &mut taken);
         }
         error.name = name;
     }
 }
 
+/// Joins the `Debug` texts of some values into a key.
 macro_rules! text {
     ($($part:expr),* $(,)?) => { format!("{:?}", ($(&$part,)*)) };
 }
 
 fn of_type(definition: &TypeDef, classes: &[usize]) -> String {
-    let object = |own: &Fields| text!(own.closed, own.tag) + &of_fields(&own.fields, classes);
     let kind = match &definition.kind {
-        TypeKind::Struct(own) => object(own),
-        TypeKind::Tuple(own) => of_fields(&own.fields, classes),
+        TypeKind::Struct(object) => of_object(object, classes),
+        TypeKind::Tuple(tuple) => of_fields(&tuple.fields, classes),
         TypeKind::Newtype(inner, rules) => of_use(inner, classes) + &of_rules(rules),
         TypeKind::Reply(reply) => of_reply(reply, classes),
         TypeKind::Enum(item) => {
@@ -122,7 +126,7 @@ fn of_type(definition: &TypeDef, classes: &[usize]) -> String {
                 let data = match &variant.data {
                     Data::None => String::new(),
                     Data::Value(value) => of_use(value, classes),
-                    Data::Fields(own) => object(own),
+                    Data::Fields(object) => of_object(object, classes),
                 };
                 text!(variant.ident, variant.wire, variant.aliases, variant.other, data)
             });
@@ -130,6 +134,10 @@ fn of_type(definition: &TypeDef, classes: &[usize]) -> String {
         }
     };
     text!(definition.name) + &kind
+}
+
+fn of_object(object: &Fields, classes: &[usize]) -> String {
+    text!(object.closed, object.tag) + &of_fields(&object.fields, classes)
 }
 
 fn of_error(error: &ErrorDef, classes: &[usize]) -> String {
@@ -145,7 +153,7 @@ fn of_reply(reply: &Reply, classes: &[usize]) -> String {
         .variants
         .iter()
         .map(|variant| text!(variant.ident, variant.statuses, of_reply(&variant.reply, classes)));
-    let fields = [&reply.headers, reply.body.as_slice()].map(|own| of_fields(own, classes));
+    let fields = [of_fields(&reply.headers, classes), of_fields(reply.body.as_slice(), classes)];
     // The client names the properties of a result as Rust does.
     let names: Vec<_> = reply.fields().into_iter().map(|field| &field.name).collect();
     text!(reply.format, reply.declared_types, reply.status_field, fields, names)
@@ -165,6 +173,7 @@ fn of_rules(rules: &Rules) -> String {
     rules.all.iter().map(|rule| text!(rule.name, rule.arguments)).collect()
 }
 
+/// Returns the key of a use of a type. The declared types in it are replaced with their classes.
 pub(super) fn of_use(used: &TypeRef, classes: &[usize]) -> String {
     let mut ty = used.ty.clone();
     visit::ty(&mut ty, &mut |id| TypeId(classes[id.0]));

@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 
 use crate::emit::{self, typescript::Group};
 use crate::model::names::unique;
-use crate::model::{Exposure, Method, PathTemplate, Service, TypeId, pascal};
+use crate::model::{Envelope, Exposure, Method, PathTemplate, Service, TypeId, TypeRef, pascal};
 use crate::{Error, OpenApiVersion};
 
 /// A service with its place in the workspace.
@@ -64,9 +64,10 @@ impl PublicApi {
             ..first.clone()
         };
         version.clone_into(&mut service.package.version);
+
         let mut owners = identity::Owners::default();
         let mut groups = Vec::new();
-        let mut formats = Vec::new();
+        let mut error_forms = Vec::new();
         for (member, name) in members.iter().zip(trait_names(&members)) {
             let part = exposed_part(member, &service);
             let methods = service.methods.len()..service.methods.len() + part.methods.len();
@@ -75,17 +76,17 @@ impl PublicApi {
             service.errors.extend(part.errors);
             owners.types.resize(service.types.len(), name.clone());
             owners.errors.resize(service.errors.len(), name.clone());
-            formats.push((part.error_format, part.invalid_status, part.envelope));
+            error_forms.push(ErrorForm {
+                format: part.error_format,
+                invalid_status: part.invalid_status,
+                envelope: part.envelope,
+            });
             groups.push(Group { name, docs: part.docs, methods });
         }
+
         let classes = identity::classes(&service.types);
-        let forms: Vec<_> = formats
-            .iter()
-            .map(|(errors, status, envelope)| {
-                (errors.as_ref().map(|errors| identity::of_use(errors, &classes)), status, envelope)
-            })
-            .collect();
-        if let Some(other) = forms.iter().position(|form| *form != forms[0]) {
+        let differing = error_forms.iter().position(|form| form.differs(&error_forms[0], &classes));
+        if let Some(other) = differing {
             return Err(format!(
                 "{} and {} differ in `#[errors]`, `#[invalid]` or `#[envelope]`, but one API has \
                  one form of error: give both traits the same attributes",
@@ -116,11 +117,33 @@ impl PublicApi {
     /// # Errors
     /// The `path` that it is meant for can't take a client.
     pub fn typescript(&self, path: Option<&Path>) -> Result<String, Error> {
-        path.map(crate::generate::typescript::previous).transpose()?;
+        if let Some(path) = path {
+            // Only the checks of the existing file are needed, not its text.
+            crate::generate::typescript::previous(path)?;
+        }
         Ok(emit::typescript::emit_public(&self.service, &self.groups))
     }
 }
 
+/// The settings of a service that decide how its errors are sent.
+struct ErrorForm {
+    format: Option<TypeRef>,
+    invalid_status: u16,
+    envelope: Option<Envelope>,
+}
+
+impl ErrorForm {
+    /// Compares two forms. Types are equal if they have the same class in `classes`.
+    fn differs(&self, other: &Self, classes: &[usize]) -> bool {
+        let format_key =
+            |form: &Self| form.format.as_ref().map(|format| identity::of_use(format, classes));
+        format_key(self) != format_key(other)
+            || self.invalid_status != other.invalid_status
+            || self.envelope != other.envelope
+    }
+}
+
+/// Returns the name of each member's trait. Equal names get their package as a prefix.
 fn trait_names(members: &[Member<'_>]) -> Vec<String> {
     let prefix = |member: &Member<'_>| pascal(&member.package.replace('-', "_"));
     distinct(members.iter().map(|member| (prefix(member), pascal(&member.service.name))))
@@ -129,14 +152,21 @@ fn trait_names(members: &[Member<'_>]) -> Vec<String> {
 /// Takes pairs of a prefix and a name. Returns the names, with the prefix where several are equal.
 fn distinct(wanted: impl Iterator<Item = (String, String)>) -> Vec<String> {
     let wanted: Vec<_> = wanted.collect();
-    let mut uses = BTreeMap::new();
-    wanted.iter().for_each(|(_, name)| *uses.entry(name.clone()).or_insert(0) += 1);
+    let mut uses: BTreeMap<String, usize> = BTreeMap::new();
+    for (_, name) in &wanted {
+        *uses.entry(name.clone()).or_default() += 1;
+    }
+
     let mut taken: BTreeSet<_> = uses.keys().cloned().collect();
-    let choose = |(prefix, name): (String, String)| match uses[&name] {
-        1 => name,
-        _ => unique(&(prefix + &name), &mut taken),
-    };
-    wanted.into_iter().map(choose).collect()
+    let mut names = Vec::new();
+    for (prefix, name) in wanted {
+        if uses[&name] == 1 {
+            names.push(name);
+        } else {
+            names.push(unique(&format!("{prefix}{name}"), &mut taken));
+        }
+    }
+    names
 }
 
 /// Returns a service's exposed methods below its root path, numbered to follow those of `merged`.
@@ -144,9 +174,11 @@ fn exposed_part(member: &Member<'_>, merged: &Service) -> Service {
     let mut part = member.service.clone();
     part.methods.retain(Method::is_exposed);
     let root = PathTemplate::literal(member.root.split('/').skip(1));
-    let has_endpoint = member.exposes_tools().is_some();
+    let exposes_tools = member.exposes_tools().is_some();
     for method in &mut part.methods {
-        method.tool.take_if(|_| !has_endpoint);
+        if !exposes_tools {
+            method.tool = None;
+        }
         method.path.segments.splice(..0, root.segments.clone());
         method.error = method.error.map(|index| index + merged.errors.len());
     }

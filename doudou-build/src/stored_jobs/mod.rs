@@ -1,7 +1,7 @@
 //! Describes the jobs and topics of a package, so that `doudou diff` can compare two versions.
 //!
-//! A stored job or event is a request from an older version, so each job and topic becomes an OpenAPI document with one
-//! operation, and the rules for requests apply.
+//! A stored job or event is a request from an older version, so each job and topic becomes an
+//! OpenAPI document with one operation, and the rules for requests apply.
 //!
 //! Nothing else reads the types of a job. It needs no schema to run, so `#[jobs]` is a plain macro.
 
@@ -13,7 +13,7 @@ use syn::{Item, ItemTrait, Meta, parse_quote};
 
 use crate::diagnostics::Severity;
 use crate::emit::{self, OpenApiVersion};
-use crate::model::{Type, ident_text};
+use crate::model::{Service, Type, ident_text};
 use crate::parse::job_syntax::{Declared, JobParam, jobs_name, read_jobs};
 use crate::parse::modules::{ModuleId, Modules};
 use crate::parse::{self, Options, cfg};
@@ -40,26 +40,27 @@ pub struct StoredJob {
 /// Returns the jobs in a crate. `package` is the default first part of their names.
 pub(crate) fn read(mut modules: Modules, package: &str, builder: &Builder) -> Vec<StoredJob> {
     modules.load_all();
-    let mut found = Vec::new();
+    let options = &builder.settings.options;
+    let mut jobs = Vec::new();
     for module in modules.ids() {
         for item in modules.items(module).to_vec() {
             for stored in jobs_in(&item, package) {
                 let described;
-                (modules, described) = describe(modules, module, stored, &builder.settings.options);
-                found.push(described);
+                (modules, described) = describe(modules, module, stored, options);
+                jobs.push(described);
             }
         }
     }
+
     for topic in topics::find(&mut modules) {
         let mut described;
-        (modules, described) =
-            describe(modules, topic.module, topic.stored(), &builder.settings.options);
+        (modules, described) = describe(modules, topic.module, topic.stored(), options);
         if topic.is_computed {
             described.opaque.push(("name".to_owned(), described.kind.clone()));
         }
-        found.push(described);
+        jobs.push(described);
     }
-    found
+    jobs
 }
 
 /// A job or a topic as it is written.
@@ -71,28 +72,35 @@ struct Stored<'a> {
     is_topic: bool,
 }
 
+/// Returns the jobs of an item, if it is a trait with `#[jobs]`.
 fn jobs_in<'a>(item: &'a Item, package: &str) -> Vec<Stored<'a>> {
     let Item::Trait(item) = item else { return Vec::new() };
-    let Some(first) = first_part(item, package) else { return Vec::new() };
-    let jobs = read_jobs(item).0.into_iter().filter(|job| cfg::hold(&job.function.0.attrs));
-    let stored = jobs.map(|job| {
+    let Some(prefix) = name_prefix(item, package) else { return Vec::new() };
+    let (jobs, _errors) = read_jobs(item);
+
+    let mut stored = Vec::new();
+    for job in jobs {
+        let Declared(function) = job.function;
+        if !cfg::hold(&function.attrs) {
+            continue;
+        }
         let arguments = job.params.iter().filter_map(|param| match param {
             JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
             _ => None,
         });
-        Stored {
-            kind: format!("{first}.{}", job.name),
-            ident: &job.function.0.sig.ident,
+        stored.push(Stored {
+            kind: format!("{prefix}.{}", job.name),
+            ident: &function.sig.ident,
             arguments: arguments.collect(),
             is_scheduled: job.schedule.is_some(),
             is_topic: false,
-        }
-    });
-    stored.collect()
+        });
+    }
+    stored
 }
 
 /// Returns the first part of the names of a trait's jobs, if it has `#[jobs]`.
-fn first_part(item: &ItemTrait, package: &str) -> Option<String> {
+fn name_prefix(item: &ItemTrait, package: &str) -> Option<String> {
     let is_jobs = |attribute: &&syn::Attribute| {
         attribute.path().segments.last().is_some_and(|segment| segment.ident == "jobs")
     };
@@ -103,22 +111,15 @@ fn first_part(item: &ItemTrait, package: &str) -> Option<String> {
     Some(given.unwrap_or_else(|| package.to_owned()))
 }
 
+/// Describes a job or a topic. The parser takes `modules` by value, so they are returned too.
 fn describe(
     modules: Modules,
     module: ModuleId,
     Stored { kind, ident, arguments, is_scheduled, is_topic }: Stored<'_>,
     options: &Options,
 ) -> (Modules, StoredJob) {
-    // As the values of a map, all types are plain JSON.
-    let methods = arguments.iter().enumerate().map(|(at, (_, ty))| -> syn::TraitItemFn {
-        let name = format_ident!("argument_{at}");
-        let path = format!("/{at}");
-        parse_quote! {
-            #[post(#path)]
-            async fn #name(&self, #[body] value: ::std::collections::BTreeMap<::std::string::String, #ty>) -> Result<()>;
-        }
-    });
-    let item = parse_quote!(pub trait Arguments { #(#methods)* });
+    // The schemas of the arguments come from the document of a service that takes them.
+    let item = arguments_trait(&arguments);
     let (mut modules, service) =
         parse::parse_trait(modules, module, &item, cargo::package(None), options);
     let has_errors =
@@ -129,38 +130,69 @@ fn describe(
     let mut properties = Map::new();
     let mut required = Vec::new();
     let mut opaque = Vec::new();
-    for (at, (name, ty)) in arguments.into_iter().enumerate() {
-        let method = service.methods.iter().find(|method| method.name == format!("argument_{at}"));
-        let value = method.and_then(|method| method.params.first()).map(|param| &param.ty.ty);
-        let is_optional = match (value, ty) {
-            (Some(Type::Map(_, value)), _) => matches!(**value, Type::Option(_)),
-            (_, syn::Type::Path(ty)) => {
-                ty.path.segments.last().is_some_and(|segment| segment.ident == "Option")
-            }
-            _ => false,
+    for (index, (name, ty)) in arguments.into_iter().enumerate() {
+        if !is_optional(&service, index, ty) {
+            required.push(name.clone());
+        }
+        let schema = argument_schema(&document, index).cloned();
+        let is_opaque = match &schema {
+            // After an error, a part of a referenced type may be missing from its schema.
+            Some(schema) => has_errors && schema.to_string().contains("$ref"),
+            None => true,
         };
-        required.extend((!is_optional).then(|| name.clone()));
-        let pointer = format!(
-            "/paths/~1{at}/post/requestBody/content/application~1json/schema/additionalProperties"
-        );
-        let schema = document.pointer(&pointer).cloned();
-        // A part of a type may be missing from its schema.
-        if schema.is_none()
-            || has_errors && schema.iter().any(|schema| schema.to_string().contains("$ref"))
-        {
+        if is_opaque {
             opaque.push((name.clone(), ty.to_token_stream().to_string().replace(' ', "")));
         }
         properties.insert(name, schema.unwrap_or_else(|| json!({})));
     }
+
+    // Replace the operations with the one that takes the payload. The components stay.
     let schema = json!({ "type": "object", "properties": properties, "required": required });
     document["paths"] = json!({ "/": { "post": {
         "operationId": kind,
         "requestBody": { "required": true, "content": { "application/json": { "schema": schema } } },
         "responses": { "204": { "description": "" } },
     } } });
+
     let span = modules.span(module, ident.span());
     let (line, column) = modules.sources.position(span);
     let location = format!("{}:{line}:{column}", modules.sources.name(span.file));
     let document = document.to_string();
     (modules, StoredJob { kind, location, is_scheduled, is_topic, document, opaque })
+}
+
+/// Returns a service trait with one method for each argument: `argument_0` at `/0`, and so on.
+/// The body of each is a map, because as the values of a map, all types are plain JSON.
+fn arguments_trait(arguments: &[(String, &syn::Type)]) -> ItemTrait {
+    let methods = arguments.iter().enumerate().map(|(index, (_, ty))| -> syn::TraitItemFn {
+        let name = format_ident!("argument_{index}");
+        let path = format!("/{index}");
+        parse_quote! {
+            #[post(#path)]
+            async fn #name(&self, #[body] value: ::std::collections::BTreeMap<::std::string::String, #ty>) -> Result<()>;
+        }
+    });
+    parse_quote!(pub trait Arguments { #(#methods)* })
+}
+
+/// Whether an argument is an `Option`. `service` is the parsed [`arguments_trait`].
+fn is_optional(service: &Service, index: usize, written: &syn::Type) -> bool {
+    let name = format!("argument_{index}");
+    if let Some(method) = service.methods.iter().find(|method| method.name == name)
+        && let Some(body) = method.params.first()
+        && let Type::Map(_, value) = &body.ty.ty
+    {
+        return matches!(**value, Type::Option(_));
+    }
+
+    // The parser couldn't read the type, so its spelling decides.
+    let syn::Type::Path(written) = written else { return false };
+    written.path.segments.last().is_some_and(|segment| segment.ident == "Option")
+}
+
+/// Returns the schema of an argument in the document of the [`arguments_trait`].
+fn argument_schema(document: &Value, index: usize) -> Option<&Value> {
+    document.pointer(&format!(
+        "/paths/~1{index}/post/requestBody/content/application~1json/schema/additionalProperties"
+    ))
 }

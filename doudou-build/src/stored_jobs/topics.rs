@@ -9,7 +9,7 @@ use syn::{
 use super::Stored;
 use crate::parse::modules::{ModuleId, Modules, Resolved, segments_of};
 
-/// The longest chain of constants that is followed. It ends a cycle.
+/// Maximum number of constants that are followed to find a name. Without it, a cycle wouldn't end.
 const LONGEST_CHAIN: usize = 32;
 
 /// A topic as it is written.
@@ -50,10 +50,11 @@ pub(super) fn find(modules: &mut Modules) -> Vec<Topic> {
     let mut others = Vec::new();
     for module in modules.ids() {
         for item in modules.items(module).to_vec() {
-            if let Some((name, ident, event)) = declaration(&item) {
+            if let Some(Declaration { ident, name, event }) = declaration(&item) {
                 topics.push(Topic::new(modules, module, name, ident, event.clone()));
             } else if !matches!(*item, Item::Mod(_)) {
-                Calls { modules, module, found: &mut others }.visit_item_mut(&mut (*item).clone());
+                let mut calls = Calls { modules, module, topics: &mut others };
+                calls.visit_item_mut(&mut (*item).clone());
             }
         }
     }
@@ -65,8 +66,15 @@ pub(super) fn find(modules: &mut Modules) -> Vec<Topic> {
     topics
 }
 
-/// Splits `IDENT: Topic<Event> = Topic::new(name)`.
-fn declaration(item: &Item) -> Option<(&Expr, &Ident, &Type)> {
+/// The parts of `IDENT: Topic<Event> = Topic::new(name)`.
+struct Declaration<'a> {
+    ident: &'a Ident,
+    name: &'a Expr,
+    event: &'a Type,
+}
+
+/// Returns the parts of a constant or a static whose type is `Topic`.
+fn declaration(item: &Item) -> Option<Declaration<'_>> {
     let (ident, ty, mut value) = match item {
         Item::Const(item) => (&item.ident, &*item.ty, &*item.expr),
         Item::Static(item) => (&item.ident, &*item.ty, &*item.expr),
@@ -76,11 +84,13 @@ fn declaration(item: &Item) -> Option<(&Expr, &Ident, &Type)> {
     let last = ty.path.segments.last().filter(|last| last.ident == "Topic")?;
     let PathArguments::AngleBracketed(generics) = &last.arguments else { return None };
     let GenericArgument::Type(event) = generics.args.first()? else { return None };
+
+    // Skip the method calls that follow `Topic::new(name)`.
     while let Expr::MethodCall(call) = value {
         value = &call.receiver;
     }
     let Expr::Call(new) = value else { return None };
-    Some((new.args.first()?, ident, event))
+    Some(Declaration { ident, name: new.args.first()?, event })
 }
 
 /// Evaluates a string literal, or a constant that leads to one.
@@ -100,14 +110,19 @@ fn text_of(modules: &mut Modules, module: ModuleId, value: &Expr, depth: usize) 
 struct Calls<'a> {
     modules: &'a mut Modules,
     module: ModuleId,
-    found: &'a mut Vec<Topic>,
+    topics: &'a mut Vec<Topic>,
 }
 
 impl Calls<'_> {
+    /// Returns the topic that a call creates, if the function is `Topic::new`.
     fn topic(&mut self, call: &ExprCall) -> Option<Topic> {
         let Expr::Path(function) = &*call.func else { return None };
         let new = function.path.segments.last().filter(|last| last.ident == "new")?;
-        let name = call.args.first().filter(|_| call.args.len() == 1)?;
+        if call.args.len() != 1 {
+            return None;
+        }
+        let name = call.args.first()?;
+
         let mut ty = segments_of(&function.path);
         ty.pop();
         match self.modules.resolve(self.module, &ty) {
@@ -116,15 +131,19 @@ impl Calls<'_> {
             None => {}
         }
         // A bare name comes from a glob, or from an import within the function.
-        (ty == ["Topic"] || ty.join("::").ends_with("topics::Topic"))
-            .then(|| Topic::new(self.modules, self.module, name, &new.ident, syn::parse_quote!(_)))
+        let is_topic = ty == ["Topic"] || ty.join("::").ends_with("topics::Topic");
+        if !is_topic {
+            return None;
+        }
+        Some(Topic::new(self.modules, self.module, name, &new.ident, syn::parse_quote!(_)))
     }
 }
 
 impl VisitMut for Calls<'_> {
     fn visit_expr_call_mut(&mut self, call: &mut ExprCall) {
-        let topic = self.topic(call);
-        self.found.extend(topic);
+        if let Some(topic) = self.topic(call) {
+            self.topics.push(topic);
+        }
         visit_mut::visit_expr_call_mut(self, call);
     }
 

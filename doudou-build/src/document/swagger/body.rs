@@ -11,10 +11,9 @@ use super::{items, members, resolve, schema};
 pub(super) fn lists_fields(root: &Value) -> bool {
     let mut operations = members(&root["paths"]).flat_map(|(_, item)| members(item));
     operations.any(|(_, operation)| {
-        items(&operation["parameters"])
-            .filter(|parameter| resolve(root, parameter)["in"] == "body")
-            .count()
-            > 1
+        let parameters = items(&operation["parameters"]);
+        let bodies = parameters.filter(|parameter| resolve(root, parameter)["in"] == "body");
+        bodies.count() > 1
     })
 }
 
@@ -31,30 +30,38 @@ fn is_struct(root: &Value, parameter: &Value) -> bool {
 
 /// Returns the schema of an object with the fields of all parameters.
 pub(super) fn object(root: &Value, parameters: &[&Value], notes: &mut Vec<String>) -> Value {
-    let mut own = json!({ "type": "object" });
-    let mut parts = Vec::new();
+    let mut object = json!({ "type": "object" });
+    let mut structs = Vec::new();
     let mut required = Vec::new();
     for parameter in parameters {
         let mut schema = schema::of_parameter(parameter);
-        let name = parameter["name"].as_str().unwrap_or_default();
         if parameter["in"] == "body" && is_struct(root, parameter) {
-            parts.push(schema);
-        } else if name.is_empty() || own["properties"].get(name).is_some() {
+            structs.push(schema);
+            continue;
+        }
+        let name = parameter["name"].as_str().unwrap_or_default();
+        if name.is_empty() || object["properties"].get(name).is_some() {
             notes.push(format!("left out: the field `{name}`, whose name is empty or repeated"));
-        } else {
-            if let Some(description) = parameter.get("description").filter(|_| schema.is_object()) {
-                schema["description"] = description.clone();
-            }
-            own["properties"][name] = schema;
-            required.extend((parameter["required"] == true).then_some(name));
+            continue;
+        }
+
+        if schema.is_object()
+            && let Some(description) = parameter.get("description")
+        {
+            schema["description"] = description.clone();
+        }
+        object["properties"][name] = schema;
+        if parameter["required"] == true {
+            required.push(name);
         }
     }
+
     if !required.is_empty() {
-        own["required"] = required.into();
+        object["required"] = required.into();
     }
-    if parts.is_empty() {
-        return own;
+    if structs.is_empty() {
+        return object;
     }
-    parts.push(own);
-    json!({ "allOf": parts })
+    structs.push(object);
+    json!({ "allOf": structs })
 }

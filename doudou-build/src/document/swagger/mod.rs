@@ -11,30 +11,36 @@ use super::percent_decoded;
 pub(super) fn convert(root: &Value) -> Value {
     let mut document = pick(root, &["info", "tags", "externalDocs", "security"]);
     // The schemas of other files have been moved to `definitions`.
-    document.as_object_mut().map(|members| members.remove("x-files"));
+    if let Value::Object(members) = &mut document {
+        members.remove("x-files");
+    }
     document["openapi"] = "3.0.3".into();
     if let Some(servers) = servers(root) {
         document["servers"] = servers;
     }
     let lists_fields = body::lists_fields(root);
     document["paths"] = map(&root["paths"], |item| operation::path_item(root, item, lists_fields));
+    document["components"] = components(root);
+    document
+}
+
+/// Converts the shared definitions. Empty sections are omitted.
+fn components(root: &Value) -> Value {
+    // In OpenAPI 3, a body is no parameter. Each operation that uses it gets a copy.
     let parameters: Value = members(&root["parameters"])
         .filter(|(_, parameter)| !operation::is_in_body(parameter))
         .map(|(name, parameter)| (name, operation::parameter(parameter)))
         .collect();
     let produces = operation::media_types(root, root, "produces");
-    let components = [
+    let responses =
+        map(&root["responses"], |response| operation::response(root, response, &produces));
+    let sections = [
         ("schemas", map(&root["definitions"], schema::convert)),
         ("parameters", parameters),
-        (
-            "responses",
-            map(&root["responses"], |response| operation::response(root, response, &produces)),
-        ),
+        ("responses", responses),
         ("securitySchemes", map(&root["securityDefinitions"], security_scheme)),
     ];
-    document["components"] =
-        components.into_iter().filter(|section| section.1 != json!({})).collect();
-    document
+    sections.into_iter().filter(|(_, section)| *section != json!({})).collect()
 }
 
 fn servers(root: &Value) -> Option<Value> {
@@ -43,12 +49,18 @@ fn servers(root: &Value) -> Option<Value> {
         return base.map(|base| json!([{ "url": base }]));
     };
     let base = base.unwrap_or_default().trim_end_matches('/');
-    let server = |scheme: &str| json!({ "url": format!("{scheme}//{host}{base}") });
     let mut schemes: Vec<_> = items(&root["schemes"]).filter_map(Value::as_str).collect();
+    if schemes.is_empty() {
+        return Some(json!([{ "url": format!("//{host}{base}") }]));
+    }
     // Swagger's list has no order, but clients take the first server.
-    schemes.sort_by_key(|scheme| ["https", "http"].map(|preferred| *scheme != preferred));
-    let servers: Vec<Value> = schemes.iter().map(|scheme| server(&format!("{scheme}:"))).collect();
-    Some(if servers.is_empty() { json!([server("")]) } else { servers.into() })
+    schemes.sort_by_key(|scheme| match *scheme {
+        "https" => 0,
+        "http" => 1,
+        _ => 2,
+    });
+    let servers = schemes.iter().map(|scheme| json!({ "url": format!("{scheme}://{host}{base}") }));
+    Some(servers.collect())
 }
 
 fn security_scheme(old: &Value) -> Value {

@@ -20,67 +20,93 @@ pub(super) fn path_item(root: &Value, item: &Value, lists_fields: bool) -> Value
     let mut new = pick(item, &["$ref"]);
     for (verb, old) in members(item) {
         if VERBS.contains(&verb) || old.get("responses").is_some() {
-            new[verb] = operation(root, item, (verb, old), lists_fields);
+            new[verb] = operation(root, item, verb, old, lists_fields);
         }
     }
     new
 }
 
-fn operation(root: &Value, item: &Value, (verb, old): (&str, &Value), lists_fields: bool) -> Value {
+/// The parameters of an operation, by their place in the request.
+#[derive(Default)]
+struct Parameters<'a> {
+    /// Those with `in: body`, with references resolved.
+    bodies: Vec<&'a Value>,
+    /// Whether each of the `bodies` is one field of the body, rather than the whole body.
+    bodies_are_fields: bool,
+    /// Those with `in: formData`, with references resolved.
+    form_fields: Vec<&'a Value>,
+    /// All others, converted to OpenAPI 3.
+    others: Vec<Value>,
+}
+
+impl<'a> Parameters<'a> {
+    /// Collects the parameters of the path `item` that the operation doesn't override, and then
+    /// those of the operation.
+    fn collect(root: &'a Value, item: &'a Value, operation: &'a Value, lists_fields: bool) -> Self {
+        let overriding: HashSet<_> =
+            items(&operation["parameters"]).map(|declared| identity(root, declared)).collect();
+        let inherited = items(&item["parameters"])
+            .filter(|declared| !overriding.contains(&identity(root, declared)));
+
+        let mut parameters = Self::default();
+        for declared in inherited.chain(items(&operation["parameters"])) {
+            let resolved = resolve(root, declared);
+            match resolved["in"].as_str() {
+                Some("body") => parameters.bodies.push(resolved),
+                Some("formData") => parameters.form_fields.push(resolved),
+                _ => parameters.others.push(parameter(declared)),
+            }
+        }
+
+        let has_scalar_body = parameters.bodies.iter().any(|old| body::is_scalar(root, old));
+        parameters.bodies_are_fields =
+            parameters.bodies.len() > 1 || (lists_fields && has_scalar_body);
+        parameters
+    }
+}
+
+/// The members that decide whether a parameter of an operation overrides one of its path.
+#[derive(PartialEq, Eq, Hash)]
+struct Identity<'a> {
+    place: Option<&'a str>,
+    name: Option<&'a str>,
+    /// A reference that couldn't be resolved.
+    reference: Option<&'a str>,
+}
+
+fn identity<'a>(root: &'a Value, parameter: &'a Value) -> Identity<'a> {
+    let parameter = resolve(root, parameter);
+    let place = parameter["in"].as_str();
+    // The operation's body replaces that of the path, whatever their names are.
+    if place == Some("body") {
+        return Identity { place, name: None, reference: None };
+    }
+    Identity { place, name: parameter["name"].as_str(), reference: parameter["$ref"].as_str() }
+}
+
+fn operation(root: &Value, item: &Value, verb: &str, old: &Value, lists_fields: bool) -> Value {
     let mut new = pick(old, &UNCHANGED);
     let mut notes = Vec::new();
-    let key = |parameter| match ["in", "name", "$ref"]
-        .map(|field| resolve(root, parameter)[field].as_str())
-    {
-        // The operation's body replaces that of the path.
-        [body @ Some("body"), ..] => [body, None, None],
-        key => key,
-    };
-    let own: HashSet<_> = items(&old["parameters"]).map(key).collect();
-    let inherited = items(&item["parameters"]).filter(|parameter| !own.contains(&key(parameter)));
-    let (in_body, others): (Vec<_>, Vec<_>) = inherited
-        .chain(items(&old["parameters"]))
-        .partition(|parameter| is_in_body(resolve(root, parameter)));
-    let mut others: Vec<_> = others.into_iter().map(parameter).collect();
-    let (mut bodies, fields): (Vec<_>, Vec<_>) = in_body
-        .into_iter()
-        .map(|parameter| resolve(root, parameter))
-        .partition(|parameter| parameter["in"] == "body");
-    let are_fields = bodies.len() > 1
-        || lists_fields && bodies.iter().any(|parameter| body::is_scalar(root, parameter));
-    if are_fields && ["get", "head"].contains(&verb) {
+
+    let mut parameters = Parameters::collect(root, item, old, lists_fields);
+    if parameters.bodies_are_fields && ["get", "head"].contains(&verb) {
         notes.push("the body parameters of a GET or HEAD are taken to be query parameters".into());
-        others.extend(bodies.drain(..).map(|old| {
-            let mut new = parameter(old);
-            new["in"] = "query".into();
-            new
-        }));
+        for field in parameters.bodies.drain(..) {
+            let mut converted = parameter(field);
+            converted["in"] = "query".into();
+            parameters.others.push(converted);
+        }
     }
-    if !others.is_empty() {
-        new["parameters"] = others.into();
+    let body = request_body(root, old, &parameters, &mut notes);
+    if !parameters.others.is_empty() {
+        new["parameters"] = parameters.others.into();
     }
-    if let Some(body) = request_body(root, old, (&bodies, are_fields), &fields, &mut notes) {
+    if let Some(body) = body {
         new["requestBody"] = body;
     }
-    let produces = media_types(root, old, "produces");
-    // A shared response has the document's media types, so other types need a copy.
-    let shares = produces == media_types(root, root, "produces");
-    new["responses"] = map(&old["responses"], |declared| {
-        response(root, if shares { declared } else { resolve(root, declared) }, &produces)
-    });
-    // Downloads are often described by `produces` alone.
-    let is_download = !shares && !produces.iter().any(|name| name.contains("json"));
-    let success =
-        new["responses"].get_mut("200").filter(|response| response.get("content").is_none());
-    if let Some(success) = success.filter(|_| is_download) {
-        success["content"] = content(&produces, &json!({}));
-    }
-    let mut schemas =
-        members(&old["responses"]).filter_map(|response| resolve(root, response.1).get("schema"));
-    if schemas.any(|schema| formats(root, schema, &produces) != produces) {
-        notes.push("a JSON object or list is not also sent as `text/plain`".into());
-    }
-    if old.get("schemes").is_some_and(|own| *own != root["schemes"]) {
+    new["responses"] = responses(root, old, &mut notes);
+
+    if old.get("schemes").is_some_and(|schemes| *schemes != root["schemes"]) {
         notes.push("uses the common base URL instead of its own `schemes`".into());
     }
     if !notes.is_empty() {
@@ -89,26 +115,56 @@ fn operation(root: &Value, item: &Value, (verb, old): (&str, &Value), lists_fiel
     new
 }
 
-/// Converts the body parameters and the form fields of an operation. `are_fields` says that each
-/// body parameter is a field of the body.
+/// Converts the responses of an operation.
+fn responses(root: &Value, old: &Value, notes: &mut Vec<String>) -> Value {
+    let produces = media_types(root, old, "produces");
+    let has_own_types = produces != media_types(root, root, "produces");
+    let mut new = map(&old["responses"], |declared| {
+        // A shared response has the document's media types, so other types need a copy.
+        let declared = if has_own_types { resolve(root, declared) } else { declared };
+        response(root, declared, &produces)
+    });
+
+    // Downloads are often described by `produces` alone.
+    let is_download = has_own_types && !produces.iter().any(|name| name.contains("json"));
+    if is_download
+        && let Some(success) = new.get_mut("200")
+        && success.get("content").is_none()
+    {
+        success["content"] = content(&produces, &json!({}));
+    }
+
+    let mut schemas = members(&old["responses"])
+        .filter_map(|(_, declared)| resolve(root, declared).get("schema"));
+    if schemas.any(|schema| formats(root, schema, &produces) != produces) {
+        notes.push("a JSON object or list is not also sent as `text/plain`".into());
+    }
+    new
+}
+
+/// Converts the body parameters and the form fields of an operation.
 fn request_body(
     root: &Value,
     old: &Value,
-    (bodies, are_fields): (&[&Value], bool),
-    fields: &[&Value],
+    parameters: &Parameters<'_>,
     notes: &mut Vec<String>,
 ) -> Option<Value> {
+    let bodies = parameters.bodies.as_slice();
+    let fields = parameters.form_fields.as_slice();
+    if bodies.is_empty() && fields.is_empty() {
+        return None;
+    }
     let mut consumes = media_types(root, old, "consumes");
+    if bodies.is_empty() {
+        return Some(form(root, fields, &consumes, notes));
+    }
+    if !fields.is_empty() && bodies.iter().all(|parameter| body::is_scalar(root, parameter)) {
+        notes.push("the body parameters are taken to be further fields of the form".into());
+        return Some(form(root, &[fields, bodies].concat(), &consumes, notes));
+    }
+
     let mut new = match bodies {
-        [] if fields.is_empty() => return None,
-        [] => return Some(form(root, fields, &consumes, notes)),
-        _ if !fields.is_empty()
-            && bodies.iter().all(|parameter| body::is_scalar(root, parameter)) =>
-        {
-            notes.push("the body parameters are taken to be further fields of the form".into());
-            return Some(form(root, &[fields, bodies].concat(), &consumes, notes));
-        }
-        [only] if !are_fields => {
+        [only] if !parameters.bodies_are_fields => {
             let mut new = pick(only, &["description", "required"]);
             new["content"] = content(&consumes, &json!({ "schema": schema::of_parameter(only) }));
             new
@@ -128,13 +184,15 @@ fn request_body(
             json!({ "required": is_required, "content": content(&consumes, &media) })
         }
     };
+
     if !fields.is_empty() {
         notes
             .push("the body and the form fields are taken to be two formats of the request".into());
-        let whole = new["content"][consumes[0]].clone();
+        let body_media = new["content"][consumes[0]].clone();
         for (name, media) in members(&form(root, fields, &consumes, notes)["content"]) {
+            // If the form takes a media type away from the body, the body is offered as JSON.
             if new["content"].get(name).is_some() {
-                new["content"][JSON] = whole.clone();
+                new["content"][JSON] = body_media.clone();
             }
             new["content"][name] = media.clone();
         }
@@ -186,6 +244,7 @@ fn set_list_style(old: &Value, new: &mut Value) {
     new["explode"] = (format == "multi").into();
 }
 
+/// Converts form fields to a request body.
 fn form(root: &Value, fields: &[&Value], consumes: &[&str], notes: &mut Vec<String>) -> Value {
     let mut media = json!({ "schema": body::object(root, fields, notes) });
     for field in fields.iter().filter(|field| field["type"] == "array" && !has_file(field)) {
@@ -193,15 +252,20 @@ fn form(root: &Value, fields: &[&Value], consumes: &[&str], notes: &mut Vec<Stri
             set_list_style(field, &mut media["encoding"][name]);
         }
     }
+
+    // Only a multipart form can carry files.
     let has_files = fields.iter().any(|field| has_file(field));
     let mut forms = consumes.to_vec();
-    forms.retain(|name| name.starts_with(MULTIPART) || name.starts_with(FORM) && !has_files);
+    forms.retain(|name| name.starts_with(MULTIPART) || (name.starts_with(FORM) && !has_files));
     if forms.is_empty() {
-        forms.push(if has_files { MULTIPART } else { FORM });
-        if !has_files {
+        if has_files {
+            forms.push(MULTIPART);
+        } else {
+            forms.push(FORM);
             notes.push(format!("`consumes` names no form, so the form is taken to be `{FORM}`"));
         }
     }
+
     let is_required = fields.iter().any(|field| field["required"] == true);
     json!({ "required": is_required, "content": content(&forms, &media) })
 }
@@ -226,11 +290,17 @@ pub(super) fn response(root: &Value, old: &Value, produces: &[&str]) -> Value {
 }
 
 /// Returns the media types of a response. `produces` is one list for all responses of an operation.
-/// Beside JSON, plain text is the format of its strings, because an object has no such form.
+/// If it has JSON, plain text doesn't apply to an object or a list, which has no such form.
 fn formats<'a>(root: &Value, schema: &Value, produces: &[&'a str]) -> Vec<&'a str> {
     let target = resolve(root, schema);
-    let is_json = produces.iter().any(|name| name.contains("json"))
-        && (["object", "array"].iter().any(|kind| target["type"] == *kind)
-            || target.get("properties").or(target.get("allOf")).is_some());
-    produces.iter().copied().filter(|name| !(is_json && name.starts_with("text/plain"))).collect()
+    let is_structured = matches!(target["type"].as_str(), Some("object" | "array"))
+        || target.get("properties").is_some()
+        || target.get("allOf").is_some();
+    let has_json = produces.iter().any(|name| name.contains("json"));
+
+    let mut formats = produces.to_vec();
+    if is_structured && has_json {
+        formats.retain(|name| !name.starts_with("text/plain"));
+    }
+    formats
 }

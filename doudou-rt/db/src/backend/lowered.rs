@@ -18,13 +18,15 @@ impl Tables {
     }
 }
 
-/// The SQL in `extra` can also make a column `auto`, generated or touched.
+/// Returns the definitions of a table's columns. The SQL in `extra` can also make a column `auto`,
+/// generated or touched.
 pub(super) fn columns(table: &declared::Table, has_wrong_clock: bool) -> Vec<Definition> {
-    let is_today = |sql: &str| {
-        let name = sql.trim_matches(['(', ')', ' ']);
-        ["curdate", "current_date"].iter().any(|function| function.eq_ignore_ascii_case(name))
-    };
-    let define = |column: model::Column| Definition {
+    let columns = lower::lenient(table).columns.into_iter();
+    columns.map(|column| definition(column, has_wrong_clock)).collect()
+}
+
+fn definition(column: model::Column, has_wrong_clock: bool) -> Definition {
+    Definition {
         ty: Type::from(&column.ty),
         is_nullable: column.nullable,
         is_auto: column.auto_increment,
@@ -38,8 +40,13 @@ pub(super) fn columns(table: &declared::Table, has_wrong_clock: bool) -> Vec<Def
             DefaultValue::Expression(sql) if has_wrong_clock && is_today(&sql) => Initial::Now,
             _ => Initial::Computed,
         }),
-    };
-    lower::lenient(table).columns.into_iter().map(define).collect()
+    }
+}
+
+/// Whether an expression is just the current date.
+fn is_today(sql: &str) -> bool {
+    let name = sql.trim_matches(['(', ')', ' ']);
+    ["curdate", "current_date"].iter().any(|function| function.eq_ignore_ascii_case(name))
 }
 
 impl From<&ColumnType> for Type {

@@ -43,17 +43,21 @@ pub(super) async fn run(
     let Some(size) = SIZES.into_iter().find(|size| *size >= reads.len()) else {
         return Ok(Vec::new());
     };
+
     let text = physical.with_right_clock(&query.merged_text(size));
     let values = query.merged_values(reads, size);
     if physical.check_size(text.as_str(), &values).is_err() {
         return Ok(Vec::new());
     }
+
     let request = Request::query(text, &values);
     physical.make_room(&request).await?;
     let outcome = physical.run_plain(&request).await?;
-    if outcome.rows.len() > size {
+    let has_reached_limit = outcome.rows.len() > size;
+    if has_reached_limit {
         return Ok(Vec::new());
     }
+
     let matches = query.match_rows(&outcome.rows, reads).map_err(sqlx::Error::Decode)?;
     let batch = Arc::<dyn ResultRows>::from(outcome.rows.0);
     Ok(matches.into_iter().map(|found| found.result(&batch)).collect())
@@ -77,6 +81,7 @@ struct KeyTest<'a> {
 }
 
 impl<'a> KeyTest<'a> {
+    /// Finds the first `column = ?` in a condition. `tokens` are those of the condition.
     fn find(column: &str, condition: &'a str, tokens: &[Token<'_>]) -> Option<Self> {
         let is_column =
             |token: &Token<'_>| token.name().is_some_and(|name| name.eq_ignore_ascii_case(column));
@@ -97,16 +102,19 @@ fn count_marks(tokens: &[Token<'_>]) -> usize {
 }
 
 impl<'a> KeyQuery<'a> {
+    /// Splits the statement of a read. Returns `None` if it has another form, and can't be merged.
     fn of(read: &'a BatchedRead) -> Option<Self> {
         let sql = read.text.as_str().strip_prefix("SELECT ")?;
         let mut outermost = lexer::outermost(sql, SYNTAX);
         let keyword = outermost.find(|token| token.is("WHERE"))?.range();
         let next_clause = outermost.find(|token| token.is("ORDER LIMIT"));
+        let condition_end = next_clause.map_or(sql.len(), |next| next.start);
         let source = sql[..keyword.start].trim();
-        let condition = sql[keyword.end..next_clause.map_or(sql.len(), |next| next.start)].trim();
+        let condition = sql[keyword.end..condition_end].trim();
         if source.contains('?') {
             return None;
         }
+
         let tokens: Vec<_> = lexer::code(condition, SYNTAX).collect();
         let key = read.key.iter().map(|column| KeyTest::find(column, condition, &tokens));
         Some(Self {
@@ -164,7 +172,9 @@ impl<'a> KeyQuery<'a> {
                     if has_one_key && is_only_row { Match::Row(row) } else { Match::Uncertain };
             }
         }
-        // A `WHERE` might accept that row: only there does `deleted_at IS NULL` match a zero date.
+
+        // A read's own `WHERE` might accept the unmatched row, because `deleted_at IS NULL` matches
+        // a zero date only in that clause.
         if has_unmatched_row {
             for found in matches.iter_mut().filter(|found| **found == Match::NoRow) {
                 *found = Match::Uncertain;
@@ -201,6 +211,7 @@ struct OwnRow {
 }
 
 impl OwnRow {
+    /// Converts a position in this result to one in the batch. Panics if there is no such row.
     fn in_batch(&self, row: usize) -> usize {
         self.row.as_slice()[row]
     }

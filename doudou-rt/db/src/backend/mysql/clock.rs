@@ -20,11 +20,18 @@ const CURE: &str = "set the time in the statement or, if no `timestamp` column i
 /// The writes that the server's clock takes part in.
 #[derive(Default)]
 pub(super) struct Stamps {
-    /// The table, the column and the first words of each write, in lower case. The column of a
-    /// trigger is unknown, and so empty.
-    all: RwLock<Vec<[String; 3]>>,
-    /// Whether the tables may have changed since.
+    all: RwLock<Vec<Stamp>>,
+    /// Whether the tables may have changed since they were read.
     is_stale: AtomicBool,
+}
+
+/// A default, an `ON UPDATE` or a trigger that reads the server's clock. All is in lower case.
+struct Stamp {
+    table: String,
+    /// The column that gets the time. For a trigger it is unknown, and so empty.
+    column: String,
+    /// The first words of the statements to which it applies, separated by spaces.
+    writes: String,
 }
 
 impl Stamps {
@@ -47,7 +54,8 @@ impl Stamps {
         ] {
             for row in connection.fetch_all(AssertSqlSafe(query)).await.unwrap_or_default() {
                 let text = |at: usize| row.try_get_unchecked::<&str, _>(at).unwrap_or_default();
-                all.push([0, 1, 2].map(|at| text(at).to_lowercase()));
+                let [table, column, writes] = [0, 1, 2].map(|at| text(at).to_lowercase());
+                all.push(Stamp { table, column, writes });
             }
         }
         *self.all.write().unwrap_or_else(PoisonError::into_inner) = all;
@@ -79,17 +87,23 @@ impl Server {
         Some(corrected)
     }
 
+    /// Returns the start of a warning if a statement uses the server's zone in a way that no other
+    /// text can correct.
     fn uncorrectable(&self, sql: &str) -> Option<String> {
         let tokens = tokens::split(sql, SYNTAX);
         let is = |at, words| is_at(&tokens, at, words);
         if let Some(function) = zone::conversion(&tokens) {
             return Some(format!("`{function}` converts times in"));
         }
+
         let is_table = |at: &usize| !is(*at, "INTO FROM IGNORE LOW_PRIORITY .") && !is(at + 1, ".");
-        let table = tokens[(1..tokens.len()).find(is_table)?].name()?;
+        let table_at = (1..tokens.len()).find(is_table)?;
+        let table = tokens[table_at].name()?;
         let stamps = self.stamps.as_ref()?.all.read().unwrap_or_else(PoisonError::into_inner);
-        let [_, column, _] = stamps.iter().find(|[own, column, writes]| {
-            *own == table && is_at(&tokens, 0, writes) && !sets(&tokens, column)
+        let Stamp { column, .. } = stamps.iter().find(|stamp| {
+            stamp.table == table
+                && is_at(&tokens, 0, &stamp.writes)
+                && !sets(&tokens, &stamp.column)
         })?;
         Some(if column.is_empty() {
             format!("a trigger of `{table}` reads the time in")
@@ -102,25 +116,30 @@ impl Server {
 /// Whether a write gives a column a value other than `DEFAULT`.
 fn sets(tokens: &[Token<'_>], column: &str) -> bool {
     let is = |at, words| is_at(tokens, at, words);
-    // The positions count the items of the outermost parentheses, which have columns or values.
     let mut depth = 0;
-    let mut position = 0;
-    let mut listed = None;
+    // The index of the current item in the outermost parentheses, which have columns or values.
+    let mut item = 0;
+    // The index of the column in the list of an insert.
+    let mut column_item = None;
     for (at, token) in tokens.iter().enumerate().skip(1) {
         let is_column = token.name().as_deref() == Some(column);
-        let before = if at > 2 && is(at - 1, ".") { at - 3 } else { at - 1 };
+        let is_qualified = at > 2 && is(at - 1, ".");
+        let before = if is_qualified { at - 3 } else { at - 1 };
         match depth {
-            0 if token.is("(") => position = 0,
+            0 if token.is("(") => item = 0,
+            // The assignments of `ON DUPLICATE KEY UPDATE` don't apply to a new row.
             0 if token.is("DUPLICATE") => break,
+            // `SET column = …`.
             0 if is_column && is(before, "SET ,") && is(at + 1, "=") => {
                 return !is(at + 2, "DEFAULT");
             }
-            1 if token.is(",") => position += 1,
-            1 if is_column && !is(0, "UPDATE") => listed = listed.or(Some(position)),
-            1 if token.is("DEFAULT") && listed == Some(position) => return false,
+            // `(…, column) VALUES (…, DEFAULT)`.
+            1 if token.is(",") => item += 1,
+            1 if is_column && !is(0, "UPDATE") => column_item = column_item.or(Some(item)),
+            1 if token.is("DEFAULT") && column_item == Some(item) => return false,
             _ => {}
         }
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
     }
-    listed.is_some()
+    column_item.is_some()
 }

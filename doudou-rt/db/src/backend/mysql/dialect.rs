@@ -4,6 +4,7 @@
 //! fails. That takes an exclusive lock without changing the row, so concurrent upserts wait instead
 //! of deadlocking.
 
+use chrono::NaiveDateTime;
 use doudou_connect::Zone;
 use doudou_connect::mysql::Product;
 use doudou_connect::mysql::zone::Clock;
@@ -39,10 +40,12 @@ pub(super) struct MySqlDialect {
 impl MySqlDialect {
     /// Without a server, it is the dialect of MySQL.
     pub(super) fn new(server: Option<Product>, packet: usize, clock: Option<Clock>) -> Self {
-        let is_mariadb = |minor| server.is_some_and(|server| server.is_mariadb_from(10, minor));
+        let is_mariadb_from =
+            |major, minor| server.is_some_and(|server| server.is_mariadb_from(major, minor));
+        let is_mysql = !is_mariadb_from(10, 0);
         let can = Capabilities {
-            name: if is_mariadb(0) { "MariaDB" } else { "MySQL" },
-            insert_returns: is_mariadb(5),
+            name: if is_mysql { "MySQL" } else { "MariaDB" },
+            insert_returns: is_mariadb_from(10, 5),
             update_returns: false,
             touches_rows: true,
             has_wrong_clock: clock.as_ref().is_some_and(|clock| clock.is_wrong),
@@ -53,7 +56,7 @@ impl MySqlDialect {
             diverts_rows: false,
             ignores_case: true,
             has_local_settings: false,
-            skips_locked: is_mariadb(6) || !is_mariadb(0),
+            skips_locked: is_mysql || is_mariadb_from(10, 6),
             sorts_enums: true,
             sorts_null_first: true,
             joins_ranges: true,
@@ -61,7 +64,7 @@ impl MySqlDialect {
             nests_wide_rows: false,
             // With a parent of a few rows, a hash join would make the server read and sort the whole
             // table. MariaDB does the same, and has no hint against it.
-            ordered_join_hint: (!is_mariadb(0)).then_some("/*+ NO_BNL() */"),
+            ordered_join_hint: if is_mysql { Some("/*+ NO_BNL() */") } else { None },
             rounds_in_lookups: true,
             infers_arguments: false,
             has_zero_dates: true,
@@ -80,15 +83,17 @@ impl MySqlDialect {
             union_part: "(",
             default_row: "VALUES ()",
         };
-        let json_equality = match (is_mariadb(0), is_mariadb(7)) {
-            (false, _) => Equality::Template("(? = CAST(? AS JSON))"),
+        let json_equality = if is_mysql {
+            Equality::Template("(? = CAST(? AS JSON))")
+        } else if is_mariadb_from(10, 7) {
             // In a `WHERE` of MariaDB 10.11, the bare function is true for `NULL`.
-            (true, true) => Equality::Template("(JSON_EQUALS(?, ?) = 1)"),
-            (true, false) => Equality::Operator,
+            Equality::Template("(JSON_EQUALS(?, ?) = 1)")
+        } else {
+            Equality::Operator
         };
         Self {
             can,
-            is_mysql: !is_mariadb(0),
+            is_mysql,
             json_equality,
             tokenizer: Tokenizer::default(),
             clock,
@@ -102,30 +107,13 @@ pub(super) fn quote(name: &str) -> String {
 }
 
 pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
-    let time = |time, own: Type| match date_text(time, ' ', ty.unwrap_or(&own)) {
-        (text, false) => text,
-        (_, true) => date_text(time, ' ', &Type::MICROSECONDS).0,
-    };
     Ok(match (value, ty) {
         (Bound::Null | Bound::Invalid(_), _) => Value::String(None),
         (Bound::Bool(flag), _) => i64::from(flag).into(),
         (Bound::Integer(1..=99), Some(&Type::YEAR)) if purpose == Purpose::Store => {
             return Err("the server would add a century to it".into());
         }
-        (Bound::Integer(number), _) => match (i64::try_from(number), u64::try_from(number)) {
-            (Ok(number), _) => number.into(),
-            // The server would prepare the statement again for another sign, and keep a `double` for
-            // all later calls. `operand` casts the text.
-            _ if purpose == Purpose::Compare
-                && ty != Some(&Type::YEAR)
-                && matches!(ty, Some(&Type::Integer { min, max }) if !(min..=max).contains(&number)) =>
-            {
-                decimal::among_integers(&number.to_string()).into()
-            }
-            (_, Ok(number)) => number.into(),
-            _ if purpose == Purpose::Compare => (number as f64).into(),
-            _ => return Err("it has more than 64 bits".into()),
-        },
+        (Bound::Integer(number), _) => encode_integer(number, ty, purpose)?,
         // The servers would convert a decimal to a year first. A `double` holds every year exactly.
         (Bound::Decimal(text), Some(&Type::YEAR)) => {
             text.parse::<f64>().map_err(|_| "it is not a number")?.into()
@@ -158,13 +146,39 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         }
         (Bound::Bytes(bytes), _) => bytes.into(),
         (Bound::Uuid(uuid), _) => uuid.as_bytes().to_vec().into(),
-        (Bound::Date(date), _) => time(date.into(), Type::Date).into(),
+        (Bound::Date(date), _) => time_text(date.into(), ty.unwrap_or(&Type::Date)).into(),
         (Bound::DateTime(at) | Bound::Timestamp(at), _) => {
-            time(at, Type::DateTime { digits: 0, is_utc: false }).into()
+            time_text(at, ty.unwrap_or(&Type::DateTime { digits: 0, is_utc: false })).into()
         }
         (Bound::Time(micros), None | Some(Type::Time(_))) => clock_text(micros).into(),
         (Bound::Time(micros), _) => micros.into(),
     })
+}
+
+fn encode_integer(number: i128, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+    if let Ok(signed) = i64::try_from(number) {
+        return Ok(signed.into());
+    }
+
+    let is_beyond_column = ty != Some(&Type::YEAR)
+        && matches!(ty, Some(&Type::Integer { min, max }) if !(min..=max).contains(&number));
+    if purpose == Purpose::Compare && is_beyond_column {
+        // The server would prepare the statement again for another sign, and keep a `double` for
+        // all later calls. `operand` casts the text.
+        return Ok(decimal::among_integers(&number.to_string()).into());
+    }
+
+    match u64::try_from(number) {
+        Ok(unsigned) => Ok(unsigned.into()),
+        Err(_) if purpose == Purpose::Compare => Ok((number as f64).into()),
+        Err(_) => Err("it has more than 64 bits".into()),
+    }
+}
+
+/// Writes a time with the precision of `ty`, or with microseconds if that would lose digits.
+fn time_text(time: NaiveDateTime, ty: &Type) -> String {
+    let (text, is_finer) = date_text(time, ' ', ty);
+    if is_finer { date_text(time, ' ', &Type::MICROSECONDS).0 } else { text }
 }
 
 impl Dialect for MySqlDialect {
@@ -283,7 +297,10 @@ impl Dialect for MySqlDialect {
             (Purpose::Store, Some(Type::Date)) => return Ok(Func::cust("curdate").into()),
             (Purpose::Store, Some(Type::DateTime { digits, .. })) => *digits,
             // The server would store the digits of the date as a number.
-            (_, Some(ty)) => coerce_now(ty).map(|()| 6)?,
+            (_, Some(ty)) => {
+                coerce_now(ty)?;
+                6
+            }
             (_, None) => 6,
         };
         Ok(Func::cust("now").arg(Expr::Constant(digits.into())).into())
@@ -356,16 +373,19 @@ impl Dialect for MySqlDialect {
         column: &Column,
         form: &Form,
     ) -> Result<Expr> {
-        let new = view.binary(step.0, step.1);
-        Ok(match (column.ty.is_string(), form.compared == Type::DIGITS) {
+        let (operator, amount) = step;
+        let new = view.binary(operator, amount);
+        let is_string = column.ty.is_string();
+        Ok(if is_string && form.compared == Type::DIGITS {
             // The decimal has 30 digits after its point.
-            (true, true) => fill("TRIM(TRAILING '.' FROM TRIM(TRAILING '0' FROM ?))", new),
-            (true, false) => fill("CONCAT(?)", new),
+            fill("TRIM(TRAILING '.' FROM TRIM(TRAILING '0' FROM ?))", new)
+        } else if is_string {
+            fill("CONCAT(?)", new)
+        } else if form.stored == (Type::Float { is_single: true }) && !column.is_always_readable {
             // The sum is checked for its field before it is stored, so it must be rounded already.
-            _ if form.stored == (Type::Float { is_single: true }) && !column.is_always_readable => {
-                fill("CAST(? AS FLOAT)", new)
-            }
-            (false, _) => new,
+            fill("CAST(? AS FLOAT)", new)
+        } else {
+            new
         })
     }
 

@@ -60,23 +60,33 @@ fn beyond_charset(cause: &str, shape: Option<&'static Shape>) -> Error {
 pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
     errors::classify(error, |error: &dyn DatabaseError| {
         let error = error.try_downcast_ref::<MySqlDatabaseError>()?;
+        if let Some(known) = recognize(error.number(), error.message(), shape) {
+            return Some(known);
+        }
         let is_raised = error.number() == SIGNAL || error.code() == Some("45000");
-        recognize(error.number(), error.message(), shape).or_else(|| {
-            let code = error.code().map(str::to_owned);
-            is_raised.then(|| Error::Raised { code, message: error.message().to_owned() })
-        })
+        if !is_raised {
+            return None;
+        }
+        let code = error.code().map(str::to_owned);
+        Some(Error::Raised { code, message: error.message().to_owned() })
+    })
+}
+
+/// Converts a message of the form `Duplicate entry 'value' for key 'index'`.
+fn duplicate_entry(message: &str, shape: Option<&'static Shape>) -> Option<Error> {
+    // The value comes first and may contain quotes.
+    let key = message.rsplit('\'').nth(1)?;
+    // MySQL 8 writes `table.index`, but a dot may also belong to the name of a declared index.
+    let is_declared = shape.is_some_and(|shape| shape.index(key).is_some());
+    Some(match key.split_once('.') {
+        Some((table, name)) if !is_declared => duplicate(shape, table, name),
+        _ => duplicate(shape, "", key),
     })
 }
 
 fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Option<Error> {
     Some(match number {
-        1062 | 1586 => {
-            // The value comes first and may contain quotes. MySQL 8 writes `table.index`.
-            let key = message.rsplit('\'').nth(1)?;
-            let is_declared = shape.is_some_and(|shape| shape.index(key).is_some());
-            let (table, name) = key.split_once('.').filter(|_| !is_declared).unwrap_or(("", key));
-            duplicate(shape, table, name)
-        }
+        1062 | 1586 => duplicate_entry(message, shape)?,
         1216 | 1217 | 1451 | 1452 => {
             let name = message
                 .split_once("CONSTRAINT ")

@@ -34,9 +34,12 @@ async fn exists(physical: &mut MySqlConnection) -> sqlx::Result<()> {
 
 /// Creates the table if it is missing and `may_create` is set. Returns a warning if it stays so.
 pub(super) async fn prepare(physical: &mut MySqlConnection, may_create: bool) -> Option<String> {
-    let mut error = exists(physical).await.err()?;
+    let Err(mut error) = exists(physical).await else { return None };
     if may_create && errors::number(&error) == Some(errors::NO_SUCH_TABLE) {
-        error = physical.execute(AssertSqlSafe(create_locks())).await.err()?;
+        match physical.execute(AssertSqlSafe(create_locks())).await {
+            Ok(_) => return None,
+            Err(refusal) => error = refusal,
+        }
     }
     Some(format!(
         "`for_update` excludes no transaction on another Galera node: {error}; create this table, \
@@ -85,10 +88,12 @@ impl Fence {
                  behind = IF(holder = {node}, behind, beat), holder = {node}, beat = beat + 1"
             );
             physical.execute(AssertSqlSafe(sql)).await?;
+
+            let beat_at_begin = self.seen.get(&table).copied().unwrap_or(0);
             let sql = format!("SELECT behind FROM {LOCKS} WHERE name = {name}");
             for row in physical.fetch_all(AssertSqlSafe(sql)).await? {
-                if row.try_get_unchecked::<i64, _>(0)? > self.seen.get(&table).copied().unwrap_or(0)
-                {
+                let behind: i64 = row.try_get_unchecked(0)?;
+                if behind > beat_at_begin {
                     return Ok(false);
                 }
             }

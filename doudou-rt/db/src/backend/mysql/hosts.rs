@@ -40,6 +40,11 @@ pub(super) fn refusal(error: &sqlx::Error) -> Refusal {
     }
 }
 
+/// Returns the refusal for a login that took too long.
+pub(super) fn timed_out() -> Refusal {
+    refusal(&sqlx::Error::Io(std::io::ErrorKind::TimedOut.into()))
+}
+
 /// Joins the refusals of all hosts.
 pub(super) fn join(refusals: Vec<(&Host, Refusal)>) -> Refusal {
     let is_full = refusals.iter().any(|(_, refusal)| refusal.is_full);
@@ -60,6 +65,8 @@ impl topology::Host for Host {
 
     async fn open(&self) -> Result<(Self::Connection, Rank), Refusal> {
         let Address { options, driver, is_listed, sends_keepalives, zone } = &*self.address;
+
+        // Only the first login to a host negotiates the driver's options, on a separate connection.
         let negotiate =
             async || mysql::open::<SessionVariables>(options).await.map(Opened::into_driver);
         let driver = driver.get_or_try_init(async || {
@@ -67,6 +74,7 @@ impl topology::Host for Host {
             remote::close(first).await;
             Ok::<_, String>(driver)
         });
+
         let open = async {
             let driver = driver.await.map_err(|cause| self.unfit(&cause))?;
             let connected = if *sends_keepalives {
@@ -79,9 +87,11 @@ impl topology::Host for Host {
                 session::set_up(&mut inner, zone).await.map_err(|error| refusal(&error))?;
             Ok((inner, variables))
         };
-        let late = |_| Err(refusal(&sqlx::Error::Io(std::io::ErrorKind::TimedOut.into())));
-        let opened = timeout(options.connect_timeout, open).await.unwrap_or_else(late)?;
-        match opened.1.node.rank(*is_listed) {
+        let opened =
+            timeout(options.connect_timeout, open).await.unwrap_or_else(|_| Err(timed_out()))?;
+
+        let (_, variables) = &opened;
+        match variables.node.rank(*is_listed) {
             Ok(READ_ONLY) if !self.prefers_writer => Ok((opened, 0)),
             Ok(rank) => Ok((opened, rank)),
             Err(cause) => {

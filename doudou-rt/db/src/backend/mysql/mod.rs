@@ -91,6 +91,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
         connect(target).await?;
     let configured = session::configure(&mut batcher.inner, &variables, session::UTC).await;
     configured.map_err(|error| errors::classify(error, None).error)?;
+
     let clock = mysql::zone::apply(&mut batcher, target).await.map_err(failed_login)?;
     let zone = clock.as_ref().map_or(session::UTC, |clock| &clock.session).to_owned();
     if options.checks_zone() {
@@ -98,10 +99,12 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
         let mismatch = mysql::zone_mismatch(&mut batcher, clock.as_ref(), usual_zone, target).await;
         mismatch.into_iter().for_each(warn_once);
     }
-    let stamps = clock.as_ref().is_some_and(|clock| clock.is_wrong).then(clock::Stamps::default);
+    let has_wrong_clock = clock.as_ref().is_some_and(|clock| clock.is_wrong);
+    let stamps = if has_wrong_clock { Some(clock::Stamps::default()) } else { None };
     if let Some(stamps) = &stamps {
         stamps.read(&mut batcher.inner).await;
     }
+
     let node = &variables.node;
     warnings.extend(admit_cluster(&mut batcher.inner, node, options).await?);
 
@@ -110,6 +113,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let mut dialect = MySqlDialect::new(Some(product), packet, clock.clone());
     // A server that hides these settings is taken to have the default ones.
     let _ = dialect.tokenizer.learn(&mut batcher.inner).await;
+
     // The probes come last, because one that runs out of time leaves the connection unusable.
     if !product.is_distributed() {
         let probed = timeout(target.connect_timeout, probes::admit(&mut batcher, &zone, options));
@@ -130,16 +134,23 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let hosts = target.hosts().map_err(refused)?;
     let is_listed = hosts.len() > 1;
     remote.has_peers = is_listed || node.galera.is_some() || node.is_in_group();
-    let address = |host: ConnectOptions| Address {
-        driver: OnceCell::new_with((host.address() == chosen.address()).then(|| driver.clone())),
-        options: host,
-        is_listed,
-        sends_keepalives: options.keepalives,
-        zone: zone.clone(),
-    };
+
+    let mut addresses = Vec::with_capacity(hosts.len());
+    for host in hosts {
+        // The other hosts find their driver options at their first login.
+        let has_logged_in = host.address() == chosen.address();
+        let known_driver = if has_logged_in { Some(driver.clone()) } else { None };
+        addresses.push(Arc::new(Address {
+            driver: OnceCell::new_with(known_driver),
+            options: host,
+            is_listed,
+            sends_keepalives: options.keepalives,
+            zone: zone.clone(),
+        }));
+    }
     let server = Arc::new(Server {
         remote,
-        addresses: hosts.into_iter().map(address).map(Arc::new).collect(),
+        addresses,
         allows_unsafe_topology: options.allow_unsafe_topology,
         clock: clock.map(Arc::new),
         stamps,

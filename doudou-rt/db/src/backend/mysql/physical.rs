@@ -43,6 +43,7 @@ pub(super) struct MySqlPhysical {
     pub(super) prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
+    /// Whether [`Step::WriteLatest`] has turned `innodb_snapshot_isolation` off.
     writes_latest: bool,
     /// Whether other code may have changed `autocommit` or `completion_type` since the last
     /// transaction ended.
@@ -140,13 +141,15 @@ impl MySqlPhysical {
         // The level must not reach a later transaction. Vitess keeps it for the session.
         let keeps_level = begun.is_err() || self.variables.product.is_vitess;
         self.tenure.is_spoiled |= level.is_some() && keeps_level;
-        begun.map(|()| self.transaction = Some(level))
+        begun?;
+        self.transaction = Some(level);
+        Ok(())
     }
 
     /// Commits or rolls back. Vitess knows neither `NO CHAIN` nor `NO RELEASE`, so the session's
     /// `completion_type` must exclude both.
     async fn finish(&mut self, commits: bool) -> Result<(), Failure> {
-        if let Some(fence) = self.fence.as_mut().filter(|_| commits) {
+        if commits && let Some(fence) = &mut self.fence {
             match fence.pass(&mut self.inner).await {
                 Ok(true) => {}
                 Ok(false) => return Err(Error::Deadlock.into()),
@@ -158,11 +161,14 @@ impl MySqlPhysical {
         }
         self.send(if commits { "COMMIT" } else { "ROLLBACK" }).await?;
         self.transaction = None;
+
         // A statement that failed may have left these settings behind.
-        if std::mem::take(&mut self.is_distrusted) && !commits {
+        let was_distrusted = std::mem::take(&mut self.is_distrusted);
+        if was_distrusted && !commits {
             self.send("SET autocommit = 1").await?;
         }
-        if std::mem::take(&mut self.writes_latest) && !commits {
+        let wrote_latest = std::mem::take(&mut self.writes_latest);
+        if wrote_latest && !commits {
             self.write_latest(false).await?;
         }
         Ok(())
@@ -223,12 +229,12 @@ impl PhysicalConnection for MySqlPhysical {
         Box::pin(async move {
             for sql in std::mem::take(&mut self.undo) {
                 let is_for_locks = sql == state::RELEASE_LOCKS;
-                match self.inner.execute(AssertSqlSafe(sql)).await {
-                    // Some clusters have no named locks.
-                    Err(error)
-                        if is_for_locks
-                            && errors::number(&error) == Some(errors::NOT_SUPPORTED) => {}
-                    result => _ = result?,
+                let Err(error) = self.inner.execute(AssertSqlSafe(sql)).await else { continue };
+                // Some clusters have no named locks.
+                let lacks_locks =
+                    is_for_locks && errors::number(&error) == Some(errors::NOT_SUPPORTED);
+                if !lacks_locks {
+                    return Err(error);
                 }
             }
             Ok(())
@@ -241,7 +247,8 @@ impl PhysicalConnection for MySqlPhysical {
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
-            // Every loan ends with a step.
+            // A step always follows the use of the connection through sqlx. If the counters have
+            // changed since, that code may have left state in the session.
             if let Some(before) = self.lent_at.take() {
                 let after = Box::pin(self.counters()).await?;
                 self.tenure.is_spoiled |= before != after;
@@ -281,9 +288,11 @@ impl PhysicalConnection for MySqlPhysical {
     }
 
     fn reads_lock(&self) -> bool {
-        let by_default = self.variables.is_serializable;
-        self.transaction
-            .is_some_and(|level| level.map_or(by_default, |level| level == Isolation::Serializable))
+        match self.transaction {
+            None => false,
+            Some(None) => self.variables.is_serializable,
+            Some(Some(level)) => level == Isolation::Serializable,
+        }
     }
 
     fn position(&mut self) -> Attempt<'_, Position> {
@@ -313,10 +322,15 @@ impl PhysicalConnection for MySqlPhysical {
         Box::pin(async move {
             let now = SessionVariables::read(&mut self.inner).await;
             let now = now.map_err(|error| self.failure(error, None))?;
+
             // Outside its cluster, a Galera node still answers `SELECT 1`.
             let admitted = now.node.admit(self.server.allows_unsafe_topology);
-            let cause = now.node.rank(false).err().map(str::to_owned);
-            if let Some(cause) = cause.or(admitted.err().map(|error| error.to_string())) {
+            let unfitness = match (now.node.rank(false), admitted) {
+                (Err(cause), _) => Some(cause.to_owned()),
+                (Ok(_), Err(error)) => Some(error.to_string()),
+                (Ok(_), Ok(_)) => None,
+            };
+            if let Some(cause) = unfitness {
                 let error = Error::Connection(cause);
                 self.server.remote.note(&error, &mut self.tenure);
                 return Err(Failure::refused(error));

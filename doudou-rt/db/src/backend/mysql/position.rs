@@ -28,60 +28,127 @@ const GALERA: &[&str] = &[
     "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'",
 ];
 
+/// The positions of the columns in the results of [`MYSQL`] and [`MARIADB`].
+const DATABASE: usize = 0;
+const GTIDS: usize = 1;
+const ASSIGNS_GTIDS: usize = 2;
+const READ_ONLY: usize = 3;
+const MYSQL_PURGED: usize = 4;
+const MARIADB_BINLOG_POS: usize = 4;
+const SERVER_ID: usize = 5;
+const MYSQL_INNODB_READ_ONLY: usize = 6;
+const MYSQL_LOGS_UPDATES: usize = 7;
+
+/// The rows that describe a server: that of a `SELECT`, and then one for each `SHOW`.
+struct Status(Vec<MySqlRow>);
+
+impl Status {
+    fn text(&self, row: usize, column: usize) -> sqlx::Result<&str> {
+        let row = self.0.get(row).ok_or(sqlx::Error::RowNotFound)?;
+        Ok(row.try_get_unchecked::<Option<&str>, _>(column)?.unwrap_or_default())
+    }
+
+    /// Returns a column of the `SELECT`.
+    fn selected(&self, column: usize) -> sqlx::Result<&str> {
+        self.text(0, column)
+    }
+
+    fn is_on(&self, column: usize) -> sqlx::Result<bool> {
+        Ok(!matches!(self.selected(column)?, "0" | "OFF"))
+    }
+
+    /// Returns the value from a `SHOW`. The first one has the index 0.
+    fn shown(&self, index: usize) -> sqlx::Result<&str> {
+        self.text(1 + index, 1)
+    }
+
+    /// Returns the reason why the server's GTIDs can't be its position, if there is one.
+    fn refusal(&self, flavor: Flavor, is_replica: bool) -> sqlx::Result<Option<Error>> {
+        if !is_replica && !self.is_on(ASSIGNS_GTIDS)? {
+            let settings = match flavor {
+                Flavor::MariaDb => "`log_bin`",
+                Flavor::MySql => "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`",
+            };
+            return Ok(Some(Error::Config(format!(
+                "DB_REPLICAS needs GTIDs to tell whether a replica has a write; set {settings} on the \
+                 primary and the replicas. The readers of Aurora are not supported"
+            ))));
+        }
+        if !is_replica && self.is_on(READ_ONLY)? {
+            return Ok(Some(Error::ReadOnly));
+        }
+        if flavor == Flavor::MySql && self.is_on(MYSQL_INNODB_READ_ONLY)? {
+            return Ok(Some(Error::Config(
+                "it has `innodb_read_only`, like a reader of Aurora, so its GTIDs don't show which \
+                 commits it has"
+                    .into(),
+            )));
+        }
+        Ok(None)
+    }
+
+    /// Parses the server's GTIDs. Returns `None` if they are malformed.
+    fn gtids(&self, flavor: Flavor, is_replica: bool) -> sqlx::Result<Option<Position>> {
+        if flavor == Flavor::MySql {
+            return Ok(parse_set(self.selected(GTIDS)?));
+        }
+        let server = self.selected(SERVER_ID)?;
+        let is_own = |entry: &&str| !is_replica && entry.split('-').nth(1) == Some(server);
+        let current = entries(self.selected(GTIDS)?);
+        let own_commits = entries(self.selected(MARIADB_BINLOG_POS)?).filter(is_own);
+        Ok(parse_list(current.chain(own_commits)))
+    }
+
+    /// Whether the GTIDs of MySQL may all come from a dump.
+    fn may_be_restoring(&self) -> sqlx::Result<bool> {
+        let executed = self.selected(GTIDS)?;
+        let purged = self.selected(MYSQL_PURGED)?;
+        Ok(!has_replicated(executed, purged, self.selected(SERVER_ID)?))
+    }
+}
+
 /// Returns the position. The inner error is the reason why the server has none.
 pub(super) async fn read(
     physical: &mut MySqlConnection,
     variables: &mut Variables,
     is_replica: bool,
 ) -> sqlx::Result<Result<Position>> {
-    let (query, settings) = match variables.product.flavor {
-        _ if variables.node.galera.is_some() => (GALERA, ""),
-        Flavor::MariaDb => (MARIADB, "`log_bin`"),
-        Flavor::MySql => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
+    let flavor = variables.product.flavor;
+    let is_galera = variables.node.galera.is_some();
+    let query = match flavor {
+        _ if is_galera => GALERA,
+        Flavor::MariaDb => MARIADB,
+        Flavor::MySql => MYSQL,
     };
     let counters = if is_replica && query == MARIADB { COUNTERS } else { &[] };
     let mut rows = Vec::new();
     for &statement in query.iter().chain(counters) {
         rows.extend(physical.fetch_all(statement).await?);
     }
-    let text = |row: usize, column: usize| -> sqlx::Result<&str> {
-        let row = rows.get(row).ok_or(sqlx::Error::RowNotFound)?;
-        Ok(row.try_get_unchecked::<Option<&str>, _>(column)?.unwrap_or_default())
-    };
-    let is_on = |column| text(0, column).map(|value| !matches!(value, "0" | "OFF"));
-    let position = if variables.node.galera.is_some() {
-        parse_set(&format!("{}:0-{}", text(1, 1)?, text(2, 1)?))
-    } else if !is_replica && !is_on(2)? {
-        return Ok(Err(Error::Config(format!(
-            "DB_REPLICAS needs GTIDs to tell whether a replica has a write; set {settings} on the \
-             primary and the replicas. The readers of Aurora are not supported"
-        ))));
-    } else if !is_replica && is_on(3)? {
-        return Ok(Err(Error::ReadOnly));
-    } else if variables.product.flavor == Flavor::MariaDb {
-        let server = text(0, 5)?;
-        let is_own = |entry: &&str| !is_replica && entry.split('-').nth(1) == Some(server);
-        parse_list(entries(text(0, 1)?).chain(entries(text(0, 4)?).filter(is_own)))
-    } else if is_on(6)? {
-        return Ok(Err(Error::Config(
-            "it has `innodb_read_only`, like a reader of Aurora, so its GTIDs don't show which \
-             commits it has"
-                .into(),
-        )));
+    let status = Status(rows);
+
+    let position = if is_galera {
+        let cluster = status.shown(0)?;
+        let last_committed = status.shown(1)?;
+        parse_set(&format!("{cluster}:0-{last_committed}"))
+    } else if let Some(error) = status.refusal(flavor, is_replica)? {
+        return Ok(Err(error));
     } else {
-        parse_set(text(0, 1)?)
+        status.gtids(flavor, is_replica)?
     };
     let mut position = position.ok_or_else(|| sqlx::Error::Protocol("malformed GTIDs".into()))?;
-    position.add_fact(format!("the database `{}`", text(0, 0)?));
-    if query != GALERA {
-        position.own_log = Some(format!("the transactions of {}", text(0, 5)?));
+    position.add_fact(format!("the database `{}`", status.selected(DATABASE)?));
+    if !is_galera {
+        position.own_log = Some(format!("the transactions of {}", status.selected(SERVER_ID)?));
     }
-    if !counters.is_empty() && text(1, 1)? == "0" {
-        position.replication = Replication::Stopped(text(2, 1)?.parse().unwrap_or_default());
-    } else if is_replica && query == MYSQL && !has_replicated(text(0, 1)?, text(0, 4)?, text(0, 5)?)
-    {
+
+    let has_no_threads = !counters.is_empty() && status.shown(0)? == "0";
+    if has_no_threads {
+        let created_tables = status.shown(1)?.parse().unwrap_or_default();
+        position.replication = Replication::Stopped(created_tables);
+    } else if is_replica && query == MYSQL && status.may_be_restoring()? {
         // Without `log_replica_updates`, all GTIDs count as purged.
-        let logs_updates = is_on(7)?;
+        let logs_updates = status.is_on(MYSQL_LOGS_UPDATES)?;
         position.replication = match is_applying(physical, variables).await? {
             Some(true) => Replication::Proven,
             None if !logs_updates => Replication::Unknown,
@@ -93,11 +160,13 @@ pub(super) async fn read(
 
 /// Returns whether MySQL has logged a commit of another server since a dump has set `gtid_purged`.
 fn has_replicated(executed: &str, purged: &str, own_uuid: &str) -> bool {
+    purged.is_empty() || last_numbers(executed, own_uuid) != last_numbers(purged, own_uuid)
+}
+
+/// Returns the number of the last commit of each other server in a GTID set.
+fn last_numbers(set: &str, own_uuid: &str) -> Vec<Option<u64>> {
     let last = |entry: &str| entry.rsplit([':', '-']).next()?.parse::<u64>().ok();
-    let ends = |set: &str| {
-        entries(set).filter(|entry| !entry.starts_with(own_uuid)).map(last).collect::<Vec<_>>()
-    };
-    purged.is_empty() || ends(executed) != ends(purged)
+    entries(set).filter(|entry| !entry.starts_with(own_uuid)).map(last).collect()
 }
 
 /// Returns whether a replication thread of MySQL runs, if the account may see that.
@@ -105,16 +174,20 @@ async fn is_applying(
     physical: &mut MySqlConnection,
     variables: &mut Variables,
 ) -> sqlx::Result<Option<bool>> {
+    if variables.hides_replication {
+        return Ok(None);
+    }
     let runs = |channel: &MySqlRow| {
         matches!(channel.try_get_unchecked::<&str, _>("Replica_SQL_Running"), Ok("Yes"))
     };
-    if !variables.hides_replication {
-        match physical.fetch_all("SHOW REPLICA STATUS").await {
-            Err(sqlx::Error::Database(_)) => variables.hides_replication = true,
-            channels => return Ok(Some(channels?.iter().any(runs))),
+    match physical.fetch_all("SHOW REPLICA STATUS").await {
+        Ok(channels) => Ok(Some(channels.iter().any(runs))),
+        Err(sqlx::Error::Database(_)) => {
+            variables.hides_replication = true;
+            Ok(None)
         }
+        Err(error) => Err(error),
     }
-    Ok(None)
 }
 
 fn entries(text: &str) -> impl Iterator<Item = &str> {

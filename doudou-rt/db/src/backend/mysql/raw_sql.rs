@@ -41,12 +41,14 @@ fn bind(sql: &str, arguments: &[Bound], zone: Option<&Zone>) -> Result<(Syntax, 
         .into_iter()
         .find(|syntax| count(*syntax) == arguments.len())
         .ok_or_else(|| tokens::wrong_count(sql, count(SYNTAX), arguments.len()))?;
-    let encode = |value: &Bound| {
-        coerce(value.clone().in_zone(zone), None, Purpose::Store)
-            .and_then(|value| encode(value, None, Purpose::Store))
-            .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
-    };
-    Ok((syntax, arguments.iter().map(encode).collect::<Result<_>>()?))
+    let values = arguments.iter().map(|argument| encode_argument(argument, zone));
+    Ok((syntax, values.collect::<Result<_>>()?))
+}
+
+fn encode_argument(argument: &Bound, zone: Option<&Zone>) -> Result<Value> {
+    coerce(argument.clone().in_zone(zone), None, Purpose::Store)
+        .and_then(|value| encode(value, None, Purpose::Store))
+        .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
 }
 
 pub(super) fn condition(sql: &str, arguments: &[Bound], zone: Option<&Zone>) -> Result<Expr> {
@@ -66,16 +68,14 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     let zone = physical.server.clock.as_ref().map(|clock| clock.zone_of(false));
     let (syntax, values) = bind(&text, &arguments, zone).map_err(Failure::refused)?;
     physical.check_size(&text, &values)?;
+
     let mut tokens = tokens::split(&text, syntax);
     while tokens.pop_if(|last| last.is(";")).is_some() {}
     // A prepared statement cannot have a comment after its `;`.
     let sql = &text[..tokens.last().map_or(text.len(), |last| last.range().end)];
-    let has_gate = tokens.iter().any(|token| token.kind == Kind::Gate);
+
     let is_inside = physical.is_in_transaction();
-    let is_plain = !has_gate
-        && (is_at(&tokens, 0, PLAIN)
-            || is_at(&tokens, 0, "SHOW")
-            || is_inside && tokens::is_own_savepoint(&tokens));
+    let is_plain = keeps_transaction(&tokens, is_inside);
     if is_inside && !is_plain {
         if is_at(&tokens, 0, "EXECUTE")
             || commits(&tokens)
@@ -85,10 +85,12 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
         }
         physical.send("SAVEPOINT doudou_guard").await?;
     }
+
     physical.is_distrusted |= !is_plain;
     state::note(physical, &tokens, is_pinned);
     // These hold locks until the session ends.
     physical.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
+
     // In a transaction or a pinned session, further queries could disturb a snapshot or a count.
     if let Some(stamps) = &physical.server.stamps
         && !(is_inside || is_pinned)
@@ -97,8 +99,9 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     {
         Box::pin(stamps.read(&mut physical.inner)).await;
     }
+
     let is_query = is_at(&tokens, 0, PLAIN);
-    // A definition keeps its clock, because it outlasts the present offset.
+    // The clock isn't corrected in a definition, which outlasts the zone's present offset.
     let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
     let corrected = if computes { physical.server.corrected(sql) } else { None };
     let sent = AssertSqlSafe(Arc::<str>::from(corrected.as_deref().unwrap_or(sql))).into_sql_str();
@@ -110,11 +113,16 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
         Box::pin(physical.run_command(&request)).await
     };
     let result = result.map_err(|error| physical.failure(error, None));
-    let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
-        Damage::Statement => true,
-        Damage::Transaction => !is_inside,
-        Damage::Connection => false,
-    });
+
+    // Find out whether the statement has ended or begun a transaction after all.
+    let is_testable = match &result {
+        Ok(_) => true,
+        Err(failure) => match failure.damage {
+            Damage::Statement => true,
+            Damage::Transaction => !is_inside,
+            Damage::Connection => false,
+        },
+    };
     if is_testable && !is_plain {
         if is_inside {
             require_transaction(physical, sql).await?;
@@ -128,6 +136,17 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
         }
     }
     Ok(result?.of_script(&tokens))
+}
+
+/// Whether a statement is certain to neither begin nor end a transaction.
+fn keeps_transaction(tokens: &[Token<'_>], is_in_transaction: bool) -> bool {
+    // The server may run the content of a comment such as `/*! … */`.
+    if tokens.iter().any(|token| token.kind == Kind::Gate) {
+        return false;
+    }
+    is_at(tokens, 0, PLAIN)
+        || is_at(tokens, 0, "SHOW")
+        || is_in_transaction && tokens::is_own_savepoint(tokens)
 }
 
 /// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.
@@ -174,60 +193,93 @@ fn statements<'a, 't>(tokens: &'a [Token<'t>]) -> impl Iterator<Item = &'a [Toke
 
 /// Returns whether a statement ends the transaction, by itself or by an implicit commit.
 fn commits(tokens: &[Token<'_>]) -> bool {
+    statements(tokens).any(starts_with_commit)
+}
+
+/// Like [`commits`], but only for the statement with which `rest` begins.
+fn starts_with_commit(rest: &[Token<'_>]) -> bool {
     const WORDS: &str = "COMMIT START XA ALTER RENAME TRUNCATE LOCK UNLOCK GRANT REVOKE OPTIMIZE \
                          REPAIR CHECK FLUSH RESET CACHE INSTALL UNINSTALL STOP CHANGE BACKUP IMPORT";
-    statements(tokens).any(|rest| {
-        let is = |at, list| is_at(rest, at, list);
-        let next = rest.get(1).filter(|next| next.kind != Kind::Gate && next.text != ";");
+    let is = |at, list| is_at(rest, at, list);
+    let next = rest.get(1).filter(|next| next.kind != Kind::Gate && next.text != ";");
+
+    if is(0, WORDS) {
         // Some of the words are also functions, or names within `CASE … END`.
         let is_name =
             next.is_some_and(|token| token.kind == Kind::Symbol || token.is("END ELSE WHEN"));
+        !is_name
+    } else if is(0, "BEGIN") {
+        // Before any other word, it begins a compound statement.
+        next.is_none_or(|next| next.is("WORK"))
+    } else if is(0, "ROLLBACK SAVEPOINT RELEASE") {
+        !tokens::is_own_savepoint(rest)
+    } else if is(0, "CREATE DROP") {
+        let is_for_session = is(1, "TEMPORARY PREPARE") || is(1, "OR") && is(3, "TEMPORARY");
+        !is_for_session
+    } else if is(0, "ANALYZE") {
+        is(1, "TABLE TABLES LOCAL NO_WRITE_TO_BINLOG")
+    } else if is(0, "LOAD") {
+        is(1, "INDEX")
+    } else if is(0, "SET") {
         let mut words = rest.iter().take_while(|token| token.text != ";").filter_map(Token::name);
-        is(0, WORDS) && !is_name
-            || is(0, "BEGIN") && next.is_none_or(|next| next.is("WORK"))
-            || is(0, "ROLLBACK SAVEPOINT RELEASE") && !tokens::is_own_savepoint(rest)
-            || is(0, "CREATE DROP")
-                && !is(1, "TEMPORARY PREPARE")
-                && !(is(1, "OR") && is(3, "TEMPORARY"))
-            || is(0, "ANALYZE") && is(1, "TABLE TABLES LOCAL NO_WRITE_TO_BINLOG")
-            || is(0, "LOAD") && is(1, "INDEX")
-            || is(0, "SET") && (is(1, "PASSWORD DEFAULT") || words.any(|word| word == "autocommit"))
-    })
+        is(1, "PASSWORD DEFAULT") || words.any(|word| word == "autocommit")
+    } else {
+        false
+    }
+}
+
+/// The name of a stored procedure, in lower case.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Procedure {
+    schema: Option<String>,
+    name: String,
+}
+
+impl Procedure {
+    /// Reads the name in `CALL name` or `CALL schema.name`.
+    fn of_call(call: &[Token<'_>]) -> Option<Self> {
+        if is_at(call, 2, ".") {
+            Some(Self { schema: call[1].name(), name: call.get(3)?.name()? })
+        } else {
+            Some(Self { schema: None, name: call.get(1)?.name()? })
+        }
+    }
+}
+
+/// Returns the procedures that a statement calls directly.
+fn callees(tokens: &[Token<'_>]) -> Vec<Procedure> {
+    let calls = statements(tokens).filter(|rest| is_at(rest, 0, "CALL"));
+    calls.filter_map(Procedure::of_call).collect()
 }
 
 /// Returns whether a statement calls a procedure that commits, as far as their texts are visible.
 async fn calls_commit(physical: &mut MySqlPhysical, tokens: &[Token<'_>]) -> Result<bool, Failure> {
-    let callees = |tokens: &[Token<'_>]| -> Vec<(Option<String>, String)> {
-        let calls = statements(tokens).filter(|rest| is_at(rest, 0, "CALL"));
-        let callee = |rest: &[Token<'_>]| {
-            if is_at(rest, 2, ".") {
-                Some((rest[1].name(), rest.get(3)?.name()?))
-            } else {
-                Some((None, rest.get(1)?.name()?))
-            }
-        };
-        calls.filter_map(callee).collect()
-    };
     let mut pending = callees(tokens);
     let mut seen = BTreeSet::new();
-    while let Some((schema, name)) = pending.pop() {
-        if !seen.insert((schema.clone(), name.clone())) {
+    while let Some(procedure) = pending.pop() {
+        if !seen.insert(procedure.clone()) {
             continue;
         }
+
+        let Procedure { schema, name } = procedure;
         let sql = "SELECT routine_definition FROM information_schema.routines \
                    WHERE routine_type = 'PROCEDURE' AND routine_name = ? \
                    AND lower(routine_schema) = coalesce(?, lower(DATABASE()))";
         let values = [name.into(), schema.clone().into()];
         let found = physical.run_plain(&Request::query(sql.into_sql_str(), &values)).await;
         let found = found.map_err(|error| physical.failure(error, None))?.rows;
+
         for row in 0..found.len() {
             let definition = found.0.cell(row, 0).and_then(Cell::text).unwrap_or_default();
             let body = tokens::split(definition, SYNTAX);
             if commits(&body) {
                 return Ok(true);
             }
-            let inner = callees(&body).into_iter();
-            pending.extend(inner.map(|(own, name)| (own.or_else(|| schema.clone()), name)));
+            for mut callee in callees(&body) {
+                // A name without a schema refers to that of the calling procedure.
+                callee.schema = callee.schema.or_else(|| schema.clone());
+                pending.push(callee);
+            }
         }
     }
     Ok(false)

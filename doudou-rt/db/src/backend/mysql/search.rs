@@ -46,6 +46,17 @@ fn is_letter(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '_'
 }
 
+/// Whether the server may take a word in lower case for `stop`, or a prefix for its start.
+fn may_be_stop_word(word: &str, is_prefix: bool, stop: &str) -> bool {
+    let length = word.chars().count();
+    let stop_length = stop.chars().count();
+    let has_fitting_length = if is_prefix { length <= stop_length } else { length == stop_length };
+    // The collation may take a letter with an accent for any plain one: `thé` is `the`.
+    let may_equal = |plain: char, letter: char| plain == letter || ('À'..='ɏ').contains(&letter);
+    has_fitting_length
+        && stop.chars().zip(word.chars()).all(|(plain, letter)| may_equal(plain, letter))
+}
+
 impl Tokenizer {
     /// Reads the server's settings.
     pub(super) async fn learn(&mut self, physical: &mut MySqlConnection) -> sqlx::Result<()> {
@@ -53,10 +64,12 @@ impl Tokenizer {
         let row = physical.fetch_one(sql).await?;
         let length = |at| row.try_get_unchecked::<u8, _>(at).map(usize::from);
         self.lengths = length(0)?..=length(1)?;
+
         if let Some(row) = physical.fetch_optional("SHOW VARIABLES LIKE 'ngram_token_size'").await?
         {
             self.gram = row.try_get_unchecked::<&str, _>(1)?.parse().unwrap_or(self.gram);
         }
+
         let table: Option<&str> = row.try_get_unchecked(2)?;
         if let Some((database, table)) = table.and_then(|name| name.split_once('/')) {
             let sql =
@@ -70,18 +83,9 @@ impl Tokenizer {
     /// Whether a word is certain to be indexed, or each word with this prefix.
     fn indexes(&self, word: &str, is_prefix: bool) -> bool {
         let lower = word.to_lowercase();
-        // The collation may take a letter with an accent for any plain one: `thé` is `the`.
-        let may_be = |stop: &String| {
-            let extra = stop.chars().count().checked_sub(lower.chars().count());
-            extra.is_some_and(|extra| extra == 0 || is_prefix)
-                && stop
-                    .chars()
-                    .zip(lower.chars())
-                    .all(|(plain, own)| plain == own || ('À'..='ɏ').contains(&own))
-        };
         self.lengths.contains(&word.chars().count())
             && word.chars().all(|letter| is_letter(letter) && letter.len_utf8() < 4)
-            && !self.stop_words.iter().any(may_be)
+            && !self.stop_words.iter().any(|stop| may_be_stop_word(&lower, is_prefix, stop))
     }
 
     /// Whether MySQL's `ngram` parser is certain to index these characters. It omits those that
@@ -103,71 +107,77 @@ impl Tokenizer {
     }
 
     pub(super) fn search(&self, search: &Search, lookup: &Lookup<'_>, is_mysql: bool) -> Found {
-        let mut sql = Template::default();
-        let columns = sql.list(&lookup.columns);
-        let text = format!(
-            "CONVERT(concat_ws(char(1 USING ascii), '', {columns}, '') USING utf8mb4) COLLATE utf8mb4_bin"
-        );
-        let whole = sql.fill(&text);
-        let folding = if lookup.is_ngram() { Folding::Pairs } else { Folding::Collation };
-        let has = |phrase: &Phrase| has_phrase(whole.clone(), phrase, folding, is_mysql);
-        let mut against = |terms: String| {
-            let terms = sql.slot(terms);
-            sql.fill(&format!("MATCH ({columns}) AGAINST ({terms} IN BOOLEAN MODE)"))
-        };
-        if lookup.is_ngram() || search.unsplit(lookup).map(warn_once).is_some() {
-            let candidates = match (lookup.is_ngram(), is_mysql) {
-                (true, true) => self.grams(search, lookup).map(against),
-                (true, false) => self.words(search, lookup),
-                (false, _) => None,
+        let mut matcher = Matcher::new(lookup, is_mysql);
+        if lookup.is_ngram() {
+            let candidates = if is_mysql {
+                self.grams(search, lookup).map(|terms| matcher.against(terms))
+            } else {
+                self.words(search, lookup)
             };
-            let condition = candidates
-                .into_iter()
-                .rfold(search.test(has), |rest, candidate| candidate.and(rest));
-            return Found { condition, relevance: search.coverage(whole, "char_length") };
+            let mut found = matcher.scan(search);
+            if let Some(candidates) = candidates {
+                found.condition = candidates.and(found.condition);
+            }
+            return found;
         }
+
+        if let Some(warning) = search.unsplit(lookup) {
+            warn_once(warning);
+            return matcher.scan(search);
+        }
+
+        // The words of any other parser are unknown, so the index alone decides.
         if lookup.index.parser.is_some() {
-            let term = |sign, phrase: &Phrase| match phrase.words()[..] {
-                [word] if phrase.is_prefix => format!("{sign}{word}* "),
-                _ => format!("{sign}\"{}\" ", phrase.text),
-            };
-            let wanted = search.wanted.iter().map(|phrase| term('+', phrase));
-            let excluded = search.excluded.iter().map(|phrase| term('-', phrase));
-            let relevance = against(wanted.chain(excluded).collect());
+            let wanted = search.wanted.iter().map(|phrase| boolean_term('+', phrase));
+            let excluded = search.excluded.iter().map(|phrase| boolean_term('-', phrase));
+            let relevance = matcher.against(wanted.chain(excluded).collect());
             return Found { condition: relevance.clone(), relevance };
         }
+        self.search_without_parser(search, matcher)
+    }
+
+    /// Searches the index for the words that it is certain to have, and tests the other phrases
+    /// with regular expressions.
+    fn search_without_parser(&self, search: &Search, mut matcher: Matcher) -> Found {
         let is_indexed = |phrase: &Phrase| !phrase.is_prefix && self.indexes(&phrase.text, false);
-        let mut indexed = String::new();
+        let mut terms = String::new();
         let mut tests = Vec::new();
         for phrase in &search.wanted {
             let words = phrase.text.rsplit(|letter: char| letter.is_ascii() && !is_letter(letter));
             for (from_end, word) in words.enumerate() {
                 let is_prefix = phrase.is_prefix && from_end == 0;
                 if self.indexes(word, is_prefix) {
-                    indexed += &format!("+{word}{} ", if is_prefix { "*" } else { "" });
+                    terms += &format!("+{word}{} ", if is_prefix { "*" } else { "" });
                 }
             }
-            tests.extend((!is_indexed(phrase)).then(|| has(phrase)));
-        }
-        for phrase in &search.excluded {
-            if !indexed.is_empty() && is_indexed(phrase) {
-                indexed += &format!("-{} ", phrase.text);
-            } else {
-                tests.push(has(phrase).not());
+            if !is_indexed(phrase) {
+                tests.push(matcher.has(phrase));
             }
         }
-        let first =
-            if indexed.is_empty() { Expr::Constant(true.into()) } else { against(indexed.clone()) };
+        for phrase in &search.excluded {
+            if !terms.is_empty() && is_indexed(phrase) {
+                terms += &format!("-{} ", phrase.text);
+            } else {
+                tests.push(matcher.has(phrase).not());
+            }
+        }
+
+        let candidates = if terms.is_empty() {
+            Expr::Constant(true.into())
+        } else {
+            matcher.against(terms.clone())
+        };
         // With outdated statistics of the table, InnoDB's rank is infinite.
-        let relevance = Expr::cust_with_expr("least(?, 1e30)", against(indexed));
-        Found { condition: tests.into_iter().fold(first, Expr::and), relevance }
+        let relevance = Expr::cust_with_expr("least(?, 1e30)", matcher.against(terms));
+        Found { condition: tests.into_iter().fold(candidates, Expr::and), relevance }
     }
 
     /// Returns the terms that every match has in an `ngram` index of MySQL, if there are any.
     fn grams(&self, search: &Search, Lookup { table, index, .. }: &Lookup<'_>) -> Option<String> {
-        let own = index.columns().find_map(|name| table.column(name)?.collation.as_ref());
-        let ignores_case =
-            own.or(table.collation.as_ref()).is_none_or(|collation| collation.ends_with("_ci"));
+        let of_column = index.columns().find_map(|name| table.column(name)?.collation.as_ref());
+        let collation = of_column.or(table.collation.as_ref());
+        let ignores_case = collation.is_none_or(|collation| collation.ends_with("_ci"));
+
         let mut grams = BTreeSet::new();
         for run in search.wanted.iter().flat_map(Phrase::runs) {
             grams.extend(run.chars().collect::<Vec<_>>().windows(self.gram).map(String::from_iter));
@@ -175,33 +185,89 @@ impl Tokenizer {
         grams.retain(|gram| {
             self.indexes_gram(gram) && (ignores_case || gram.to_lowercase() == gram.to_uppercase())
         });
+        if grams.is_empty() {
+            return None;
+        }
+
         let grams: String = grams.iter().take(MAX_TERMS).map(|gram| format!("+{gram} ")).collect();
         // During a release, the server may search an older index without the parser instead.
         let mut words = search.wanted.iter().flat_map(Phrase::runs);
         let word = words.find(|word| word.is_ascii() && self.indexes(word, false));
-        (!grams.is_empty()).then(|| format!("({grams}) {}", word.unwrap_or_default()))
+        Some(format!("({grams}) {}", word.unwrap_or_default()))
     }
 
-    /// Searches the column that stands in for an `ngram` index on MariaDB.
+    /// Searches the column that stands in for an `ngram` index on MariaDB. It has each word in
+    /// hexadecimal, followed by `20`, the code of a space.
     fn words(&self, search: &Search, lookup: &Lookup<'_>) -> Option<Expr> {
+        let is_indexed = |bytes: usize| self.lengths.contains(&(2 * bytes + 2));
         let mut keys: BTreeSet<_> = search.wanted.iter().flat_map(Phrase::keys).collect();
         keys.retain(|(key, is_prefix)| {
+            // A prefix may go on to `PIECE` letters, each of up to three bytes.
             let longest = if *is_prefix { 3 * PIECE } else { key.len() };
-            [key.len(), longest].iter().all(|bytes| self.lengths.contains(&(2 * bytes + 2)))
+            is_indexed(key.len()) && is_indexed(longest)
         });
+        if keys.is_empty() {
+            return None;
+        }
+
         let mut sql = Template::default();
-        let terms: Vec<_> = keys
-            .into_iter()
-            .take(MAX_TERMS)
-            .map(|(key, is_prefix)| {
-                let end = if is_prefix { "*" } else { "20" };
-                format!("' +(', hex({}), '{end} {TOO_LONG})'", folded(&sql.slot(key)))
-            })
-            .collect();
+        let mut terms = Vec::new();
+        for (key, is_prefix) in keys.into_iter().take(MAX_TERMS) {
+            let end = if is_prefix { "*" } else { "20" };
+            terms.push(format!("' +(', hex({}), '{end} {TOO_LONG})'", folded(&sql.slot(key))));
+        }
         let column = sql.slot(Expr::col((lookup.name.clone(), words_name(lookup.index.columns()))));
         let test =
             format!("MATCH ({column}) AGAINST (concat({}) IN BOOLEAN MODE)", terms.join(", "));
-        (!terms.is_empty()).then(|| sql.fill(&test))
+        Some(sql.fill(&test))
+    }
+}
+
+/// Writes a phrase for `BOOLEAN MODE`. `sign` is `+` if it is wanted, and `-` if it is excluded.
+fn boolean_term(sign: char, phrase: &Phrase) -> String {
+    match phrase.words()[..] {
+        [word] if phrase.is_prefix => format!("{sign}{word}* "),
+        _ => format!("{sign}\"{}\" ", phrase.text),
+    }
+}
+
+/// Builds tests on the columns of an index.
+struct Matcher {
+    sql: Template,
+    /// The list of the columns, as slots of `sql`.
+    columns: String,
+    /// The texts of all columns, with a boundary between them and at each end.
+    text: Expr,
+    folding: Folding,
+    is_mysql: bool,
+}
+
+impl Matcher {
+    fn new(lookup: &Lookup<'_>, is_mysql: bool) -> Self {
+        let mut sql = Template::default();
+        let columns = sql.list(&lookup.columns);
+        let text = sql.fill(&format!(
+            "CONVERT(concat_ws(char(1 USING ascii), '', {columns}, '') USING utf8mb4) COLLATE utf8mb4_bin"
+        ));
+        let folding = if lookup.is_ngram() { Folding::Pairs } else { Folding::Collation };
+        Self { sql, columns, text, folding, is_mysql }
+    }
+
+    /// Searches the index for terms in the syntax of `BOOLEAN MODE`.
+    fn against(&mut self, terms: String) -> Expr {
+        let terms = self.sql.slot(terms);
+        self.sql.fill(&format!("MATCH ({}) AGAINST ({terms} IN BOOLEAN MODE)", self.columns))
+    }
+
+    /// Tests the texts for a phrase, without the index.
+    fn has(&self, phrase: &Phrase) -> Expr {
+        has_phrase(self.text.clone(), phrase, self.folding, self.is_mysql)
+    }
+
+    /// Searches the texts, without the index.
+    fn scan(self, search: &Search) -> Found {
+        let condition = search.test(|phrase| self.has(phrase));
+        Found { condition, relevance: search.coverage(self.text, "char_length") }
     }
 }
 

@@ -42,7 +42,10 @@ impl remote::Server for Server {
 
     fn batching(&self) -> Option<Batching> {
         // Vitess sends a read by key to one shard, but might send a merged one to all.
-        (!self.is_vitess).then_some(Batching { max_reads: batch::MAX_READS, merges: true })
+        if self.is_vitess {
+            return None;
+        }
+        Some(Batching { max_reads: batch::MAX_READS, merges: true })
     }
 
     fn remote(&self) -> &Remote {
@@ -54,13 +57,15 @@ impl remote::Server for Server {
     }
 
     async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<MySqlPhysical, Refusal> {
-        // This only asks whether the server ever accepted writes.
+        // With the argument `true`, `note_role` changes nothing.
+        let was_writable = self.remote.note_role(true);
         let prefers_writer =
-            self.remote.note_role(true) && !self.allows_unsafe_topology && !self.remote.is_replica;
+            was_writable && !self.allows_unsafe_topology && !self.remote.is_replica;
         let host = |address: &Arc<Address>| Host { address: Arc::clone(address), prefers_writer };
         let hosts: Vec<_> = self.addresses.iter().map(host).collect();
         let ((mut inner, variables), rank) =
             Box::pin(topology::choose(&hosts)).await.map_err(hosts::join)?;
+
         let node = &variables.node;
         if let Err(error) = node.admit(self.allows_unsafe_topology) {
             remote::close(inner).await;
@@ -68,6 +73,7 @@ impl remote::Server for Server {
         }
         self.remote.note_role(node.is_read_only);
         tenure.is_read_only = node.is_read_only;
+
         let complete = async {
             let identity = Identity::of(&mut inner).await;
             if self.remote.is_replica {
@@ -83,9 +89,9 @@ impl remote::Server for Server {
             session::read_current(&mut inner, node).await.map(|()| (identity, fence))
         };
         let completed = timeout(self.addresses[0].options.connect_timeout, complete).await;
-        let late = |_| Err(sqlx::Error::Io(std::io::ErrorKind::TimedOut.into()));
         let (identity, fence) =
-            completed.unwrap_or_else(late).map_err(|error| hosts::refusal(&error))?;
+            completed.map_err(|_| hosts::timed_out())?.map_err(|error| hosts::refusal(&error))?;
+
         let mut physical = MySqlPhysical::new(inner, Arc::clone(self), variables, identity, tenure);
         physical.role = Role::new(rank, self.is_listed());
         physical.fence = fence;

@@ -29,38 +29,75 @@ pub(super) async fn counters(physical: &mut MySqlConnection) -> sqlx::Result<Vec
 /// Notes the state that raw SQL leaves. On the pool, it stays and causes a warning, because a
 /// program with one connection may rely on it.
 pub(super) fn note(physical: &mut MySqlPhysical, tokens: &[Token<'_>], is_pinned: bool) {
-    let tokens = &tokens[tokens.iter().take_while(|token| token.kind == Kind::Gate).count()..];
+    let leading_gates = tokens.iter().take_while(|token| token.kind == Kind::Gate).count();
+    let tokens = &tokens[leading_gates..];
     let is = |at, list| is_at(tokens, at, list);
-    let mut leave = |subject: &str, undo: Option<String>| match undo {
-        _ if !is_pinned => warn_of_session(subject),
-        Some(undo) => _ = physical.undo.insert(undo),
-        None => physical.tenure.is_spoiled = true,
-    };
+    let mut session = Session { physical, is_pinned };
+
     if is(0, "USE PREPARE") {
-        leave(tokens[0].text, None);
+        session.note_change(tokens[0].text, None);
     } else if is(0, "CREATE") && (is(1, "TEMPORARY") || is(1, "OR") && is(3, "TEMPORARY")) {
-        leave("CREATE TEMPORARY", None);
+        session.note_change("CREATE TEMPORARY", None);
     }
+
     let is_set = is(0, "SET") && !is(1, "STATEMENT PASSWORD DEFAULT");
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate().skip(1) {
         depth += i32::from(token.text == "(") - i32::from(token.text == ")");
-        if token.text == "@" && !is(at - 1, "@") && !is(at + 1, "@") {
+        // `@@` begins a system variable instead.
+        let is_user_variable = token.text == "@" && !is(at - 1, "@") && !is(at + 1, "@");
+        let begins_assignment = is_set && depth == 0 && (at == 1 || is(at - 1, ","));
+        if is_user_variable {
             // A query may use a variable only for itself, as in `@rank := @rank + 1`.
             if is_pinned || is_set || is(at - 1, "INTO") {
-                let name = tokens.get(at + 1).filter(|_| !is(at + 2, "."));
-                leave("@variable", name.map(|name| format!("SET @{} = NULL", name.text)));
+                session.note_change("@variable", clear_variable(&tokens[at + 1..]));
             }
-        } else if is_set && depth == 0 && (at == 1 || is(at - 1, ",")) {
-            let name = tokens[at..].iter().find(|name| !name.is("@ . SESSION LOCAL"));
-            if let Some(name) = name.filter(|name| !name.is("GLOBAL PERSIST PERSIST_ONLY")) {
-                if name.name().as_deref() == Some("time_zone") {
-                    warn_once(OTHER_ZONE);
-                }
-                leave(&format!("SET {}", name.text), None);
-            }
+        } else if begins_assignment {
+            session.note_assignment(&tokens[at..]);
         } else if token.text.eq_ignore_ascii_case("GET_LOCK") && is(at + 1, "(") {
-            leave("GET_LOCK", Some(RELEASE_LOCKS.to_owned()));
+            session.note_change("GET_LOCK", Some(RELEASE_LOCKS.to_owned()));
         }
+    }
+}
+
+/// Returns the statement that clears a user variable, unless its name has a dot. `rest` begins
+/// after the `@`.
+fn clear_variable(rest: &[Token<'_>]) -> Option<String> {
+    if is_at(rest, 1, ".") {
+        return None;
+    }
+    Some(format!("SET @{} = NULL", rest.first()?.text))
+}
+
+/// The session in which raw SQL runs.
+struct Session<'a> {
+    physical: &'a mut MySqlPhysical,
+    /// Whether the caller keeps the connection afterwards.
+    is_pinned: bool,
+}
+
+impl Session<'_> {
+    /// Notes one change of the state. `subject` names it in a warning, and `undo` is the statement
+    /// that reverts it, if there is one.
+    fn note_change(&mut self, subject: &str, undo: Option<String>) {
+        if !self.is_pinned {
+            warn_of_session(subject);
+        } else if let Some(undo) = undo {
+            self.physical.undo.insert(undo);
+        } else {
+            self.physical.tenure.is_spoiled = true;
+        }
+    }
+
+    /// Notes the assignment of a system variable with which `rest` begins, unless it is global.
+    fn note_assignment(&mut self, rest: &[Token<'_>]) {
+        let Some(name) = rest.iter().find(|token| !token.is("@ . SESSION LOCAL")) else { return };
+        if name.is("GLOBAL PERSIST PERSIST_ONLY") {
+            return;
+        }
+        if name.name().as_deref() == Some("time_zone") {
+            warn_once(OTHER_ZONE);
+        }
+        self.note_change(&format!("SET {}", name.text), None);
     }
 }

@@ -23,8 +23,14 @@ const TEXT: u32 = 25;
 /// no casts.
 const MAX_TRIALS: usize = 32;
 
-/// The zero-based index of an argument, and the SQL type to cast it to.
-type Cast = (usize, &'static str);
+/// The cast of one argument.
+#[derive(Clone, Copy)]
+pub(super) struct Cast {
+    /// The zero-based index of the argument.
+    argument: usize,
+    /// The SQL type to cast it to.
+    ty: &'static str,
+}
 
 /// Encodes a boolean argument of raw SQL, marked as `TinyUnsigned`. For a text parameter it becomes
 /// `true` or `false`, whereas the boolean of a table's field becomes `1` or `0`.
@@ -52,17 +58,31 @@ pub(super) fn spell_flags<'a>(values: &'a [Value], types: &[Type]) -> Cow<'a, [V
 /// Returns a candidate cast for each integer or boolean argument whose parameter the server has
 /// inferred as `text`.
 pub(super) fn mistyped(values: &[Value], types: &[Type]) -> Vec<Cast> {
-    let own_type = |value: &Value| match value {
-        Value::BigInt(Some(number)) => Some(i32::try_from(*number).map_or("int8", |_| "int4")),
-        _ => as_flag(value).map(|_| "bool"),
-    };
-    let texts = types.iter().enumerate().filter(|(_, ty)| ty.oid == TEXT);
-    texts.filter_map(|(at, _)| Some((at, own_type(values.get(at)?)?))).collect()
+    let mut casts = Vec::new();
+    for (argument, (value, parameter)) in values.iter().zip(types).enumerate() {
+        if parameter.oid == TEXT
+            && let Some(ty) = natural_type(value)
+        {
+            casts.push(Cast { argument, ty });
+        }
+    }
+    casts
 }
 
+/// Returns the SQL type of an integer or a boolean argument.
+fn natural_type(value: &Value) -> Option<&'static str> {
+    match value {
+        Value::BigInt(Some(number)) if i32::try_from(*number).is_ok() => Some("int4"),
+        Value::BigInt(Some(_)) => Some("int8"),
+        _ if as_flag(value).is_some() => Some("bool"),
+        _ => None,
+    }
+}
+
+/// Adds casts to the placeholders. They must be in the order of their arguments.
 fn with_casts(sql: &str, casts: &[Cast]) -> SqlStr {
-    let cast = |mark: &str, at| match casts.binary_search_by_key(&at, |(position, _)| *position) {
-        Ok(found) => format!("({mark}::{})", casts[found].1),
+    let cast = |mark: &str, at| match casts.binary_search_by_key(&at, |cast| cast.argument) {
+        Ok(found) => format!("({mark}::{})", casts[found].ty),
         Err(_) => mark.to_owned(),
     };
     AssertSqlSafe(replace_marks(sql, NUMBERED, cast)).into_sql_str()
@@ -76,6 +96,7 @@ impl PostgresPhysical {
         if let Some(known) = self.memory.retyped.get(with_all.as_str()) {
             return Ok(known.clone());
         }
+
         let mut accepted = Vec::new();
         if self.accepts(with_all.clone(), casts.len()).await? {
             accepted.extend(casts);
@@ -90,6 +111,7 @@ impl PostgresPhysical {
                 }
             }
         }
+
         let text = with_casts(sql, &accepted);
         self.memory.make_room(sql);
         self.memory.retyped.insert(with_all.as_str().to_owned(), text.clone());
@@ -104,6 +126,7 @@ impl PostgresPhysical {
             self.defer("SAVEPOINT doudou_trial");
         }
         let is_accepted = match self.describe(&text, arguments).await {
+            // The class 22 has the errors in data, and 42 those in syntax and types.
             Err(sqlx::Error::Database(error))
                 if !self.trip.has_failed_early()
                     && error.code().is_some_and(|code| ["22", "42"].contains(&&code[..2])) =>

@@ -22,34 +22,46 @@ const STATEMENTS: &str = "SELECT VALUES TABLE INSERT UPDATE DELETE MERGE";
 /// Returns `None` if there are no such arguments or columns.
 pub(super) fn through_text(
     sql: &str,
-    (parameters, misfits): (&[Type], &[usize]),
+    parameters: &[Type],
+    misfits: &[usize],
     columns: &[Column],
 ) -> Option<String> {
-    let is_opaque = |column: &Column| Wire::of(&column.ty).is_none();
-    let casts_columns = columns.iter().any(is_opaque);
+    let casts_columns = columns.iter().any(|column| Wire::of(&column.ty).is_none());
     if misfits.is_empty() && !casts_columns {
         return None;
     }
+
     let sql = replace_marks(sql, NUMBERED, |mark, at| match misfits.binary_search(&at) {
-        Ok(_) => {
-            let ty = base(&parameters[at]);
-            // Send an array as `text[]` only if its element type has no binary format. Otherwise
-            // send the whole value as one `text`.
-            let text = if Wire::of(ty).is_none() && is_array(ty) { "text[]" } else { "text" };
-            format!("({mark}::{text}::{})", name(ty))
-        }
+        Ok(_) => cast_argument(mark, &parameters[at]),
         Err(_) => mark.to_owned(),
     });
     if !casts_columns {
         return Some(sql);
     }
-    let cast = |column: &Column| match (is_opaque(column), is_array(&column.ty)) {
-        (false, _) => "",
-        (true, false) => "::text",
-        (true, true) => "::text[]",
-    };
-    let columns: Vec<_> = columns.iter().map(|column| (&*column.name, cast(column))).collect();
+
+    let columns: Vec<_> =
+        columns.iter().map(|column| (&*column.name, column_cast(&column.ty))).collect();
     Some(select(&sql, &columns).unwrap_or(sql))
+}
+
+/// Returns a placeholder that takes text, and converts it to the type of its parameter.
+fn cast_argument(mark: &str, parameter: &Type) -> String {
+    let ty = base(parameter);
+    // Send an array as `text[]` only if its element type has no binary format. Otherwise send the
+    // whole value as one `text`.
+    let text = if Wire::of(ty).is_none() && is_array(ty) { "text[]" } else { "text" };
+    format!("({mark}::{text}::{})", name(ty))
+}
+
+/// Returns the cast for a result column. It is empty if the type has a known binary format.
+fn column_cast(ty: &Type) -> &'static str {
+    if Wire::of(ty).is_some() {
+        ""
+    } else if is_array(ty) {
+        "::text[]"
+    } else {
+        "::text"
+    }
 }
 
 /// Wraps `sql` in a `WITH` query that applies a cast to each result column.
@@ -62,6 +74,7 @@ pub(super) fn select(sql: &str, columns: &[(&str, &str)]) -> Option<String> {
     if !can_nest || columns.iter().all(|(_, cast)| cast.is_empty()) {
         return None;
     }
+
     // Select columns by name, so that the statement fails instead of returning the wrong column if
     // the columns of a `SELECT *` change. If any name is a duplicate, all are matched by position.
     let mut names = HashSet::new();
@@ -72,11 +85,9 @@ pub(super) fn select(sql: &str, columns: &[(&str, &str)]) -> Option<String> {
         list.push(format!("{alias}{cast} AS {}", identifier(name)));
         aliases.push(alias);
     }
-    let aliases = if names.len() < columns.len() {
-        format!("({})", aliases.join(", "))
-    } else {
-        String::new()
-    };
+    let has_duplicates = names.len() < columns.len();
+    let aliases = if has_duplicates { format!("({})", aliases.join(", ")) } else { String::new() };
+
     // PostgreSQL allows a data-modifying `WITH` only at the top level, so extend it instead of
     // nesting it.
     let (head, main) = if is_at(&tokens, 0, "WITH") && tokens::writes(&tokens) {
@@ -95,11 +106,13 @@ pub(super) fn select(sql: &str, columns: &[(&str, &str)]) -> Option<String> {
 /// `WITH`.
 fn main_statement(tokens: &[Token<'_>]) -> Option<usize> {
     let mut depth = 0;
-    let pair = tokens.windows(2).find(|pair| {
-        depth += i32::from(pair[0].is("(")) - i32::from(pair[0].is(")"));
-        depth == 0 && pair[0].is(")") && (pair[1].is(STATEMENTS) || pair[1].is("("))
-    });
-    pair.map(|pair| pair[1].start)
+    for [token, next] in tokens.array_windows::<2>() {
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+        if depth == 0 && token.is(")") && (next.is(STATEMENTS) || next.is("(")) {
+            return Some(next.start);
+        }
+    }
+    None
 }
 
 fn is_array(ty: &Type) -> bool {

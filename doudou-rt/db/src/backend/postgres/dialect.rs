@@ -139,7 +139,7 @@ impl Dialect for PostgresDialect {
 
     fn zone(&self, ty: Option<&Type>) -> Option<&Zone> {
         let is_local = !matches!(ty?, Type::DateTime { is_utc: true, .. } | Type::Native);
-        self.zone.as_ref().filter(|_| is_local)
+        if is_local { self.zone.as_ref() } else { None }
     }
 
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
@@ -176,14 +176,20 @@ impl Dialect for PostgresDialect {
             }
             _ => None,
         };
-        wider.into_iter().fold(Expr::Value(value), |value, cast| fill(cast, value))
+        match wider {
+            Some(cast) => fill(cast, Expr::Value(value)),
+            None => Expr::Value(value),
+        }
     }
 
     /// Returns the current time as `statement_timestamp()`. `now()` would give the start of the
     /// transaction instead.
     fn now(&self, ty: Option<&Type>, purpose: Purpose) -> Result<Expr, String> {
-        ty.map_or(Ok(()), coerce_now)?;
-        let template = match ty.filter(|_| purpose == Purpose::Store) {
+        if let Some(ty) = ty {
+            coerce_now(ty)?;
+        }
+        let stored_as = if purpose == Purpose::Store { ty } else { None };
+        let template = match stored_as {
             // Truncate the time to the column's precision. The server would round it, possibly into
             // the future.
             Some(Type::DateTime { digits: digits @ ..6, .. }) => {
@@ -264,7 +270,8 @@ impl Dialect for PostgresDialect {
     }
 
     fn step(&self, view: Expr, step: (BinOper, Expr), _: &Column, form: &Form) -> Result<Expr> {
-        let new = view.binary(step.0, step.1);
+        let (operator, amount) = step;
+        let new = view.binary(operator, amount);
         Ok(match form.stored {
             Type::Text { .. } => fill("CAST(? AS text)", new),
             Type::Binary { .. } => fill("convert_to(CAST(? AS text), 'UTF8')", new),
@@ -314,23 +321,27 @@ impl Dialect for PostgresDialect {
         index: &declared::Index,
         _: Option<&str>,
     ) -> Option<String> {
+        // `ON CONFLICT` rejects a deferrable index.
+        if index.deferral != Deferral::Never {
+            return None;
+        }
+
+        // The update must set some column, and a generated one can't be set.
+        let others = table.columns.iter().filter(|column| {
+            column.auto.is_none() && !table.key_columns().any(|key| key == column.name)
+        });
+        let mut candidates = index.columns().filter_map(|name| table.column(name)).chain(others);
+        let assigned = identifier(&candidates.find(|column| column.generated.is_none())?.name);
+
         let enclosed = |sql: &str| format!("({}\n)", self.declared(table, sql));
         let part = |part: &IndexPart| match &part.key {
             IndexKey::Column(name) => identifier(name),
             IndexKey::Expression(sql) => enclosed(sql),
         };
         let columns: Vec<_> = index.parts.iter().map(part).collect();
-        let others = table.columns.iter().filter(|column| {
-            column.auto.is_none() && !table.key_columns().any(|key| key == column.name)
-        });
-        let mut candidates = index.columns().filter_map(|name| table.column(name)).chain(others);
-        let first = candidates
-            .find(|column| column.generated.is_none())
-            .filter(|_| index.deferral == Deferral::Never)?;
-        let first = identifier(&first.name);
         let condition = index.condition.as_deref().map(|sql| format!(" WHERE {}", enclosed(sql)));
         Some(format!(
-            " ON CONFLICT ({}){} DO UPDATE SET {first} = excluded.{first}",
+            " ON CONFLICT ({}){} DO UPDATE SET {assigned} = excluded.{assigned}",
             columns.join(", "),
             condition.unwrap_or_default()
         ))

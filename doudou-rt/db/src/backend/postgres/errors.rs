@@ -1,6 +1,6 @@
 //! Converts PostgreSQL's errors to the ORM's errors, by their SQLSTATE codes.
 
-use doudou_model::declared::IndexKind;
+use doudou_model::declared::{Index, IndexKind};
 use doudou_model::postgres::names::{Key, clip, key_named};
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
@@ -159,35 +159,48 @@ fn declared_key(
     statement: Option<&'static Shape>,
     builder: &Builder,
 ) -> Option<(&'static Shape, String)> {
+    let shape = violated_table(error, statement, builder)?;
+    let table = (shape.define)(&builder.prefix);
+    let name = match key_named(&table, error.constraint()?) {
+        Some(Key::Index(index)) if index.kind == IndexKind::Primary => PRIMARY,
+        Some(Key::Index(index)) => &index.name,
+        Some(Key::Foreign(key)) => &key.name,
+        // The index has a name that isn't declared.
+        _ if error.code() == "23505" => &index_by_columns(shape, error)?.name,
+        _ => return None,
+    };
+    Some((shape, name.to_owned()))
+}
+
+/// Returns the table whose key an error reports. `statement` is the statement's own table.
+fn violated_table(
+    error: &PgDatabaseError,
+    statement: Option<&'static Shape>,
+    builder: &Builder,
+) -> Option<&'static Shape> {
     let is_named = |shape: &Shape| {
         let namespace = shape.table().namespace.as_deref();
         shape.table().partition_of.is_none()
             && error.table() == Some(clip(&builder.table(shape)))
             && namespace.is_none_or(|namespace| error.schema() == Some(namespace))
     };
+    if statement.is_some_and(is_named) {
+        return statement;
+    }
+    if let Some(shape) = builder.find_table(is_named) {
+        return Some(shape);
+    }
     // An error in a partition names the partition, so fall back to the statement's own table. Don't
     // do that for an error from a trigger, which has a context (`Where` field).
-    let partitioned = statement.filter(|_| error.r#where().is_none());
-    let named = statement.filter(|shape| is_named(shape)).or_else(|| builder.find_table(is_named));
-    let shape = named.or(partitioned)?;
-    let table = (shape.define)(&builder.prefix);
-    let name = match key_named(&table, error.constraint()?) {
-        Some(Key::Index(index)) if index.kind == IndexKind::Primary => PRIMARY,
-        Some(Key::Index(index)) => &index.name,
-        Some(Key::Foreign(key)) => &key.name,
-        // The index has a name that isn't declared. Identify it by the columns in the error's
-        // detail: `Key (a, "B")=(1, 2) …`.
-        _ if error.code() == "23505" => {
-            let columns = error.detail()?.split_once(")=(")?.0.split_once('(')?.1.replace('"', "");
-            let mut unique = shape.indexes().filter(|index| index.kind <= IndexKind::Unique);
-            let columns = || columns.split(", ");
-            &unique
-                .find(|index| {
-                    index.columns().eq(columns()) || shape.former_columns(index).eq(columns())
-                })?
-                .name
-        }
-        _ => return None,
-    };
-    Some((shape, name.to_owned()))
+    if error.r#where().is_none() { statement } else { None }
+}
+
+/// Finds a unique index by the columns in an error's detail: `Key (a, "B")=(1, 2) …`.
+fn index_by_columns<'a>(shape: &'a Shape, error: &PgDatabaseError) -> Option<&'a Index> {
+    let (before_values, _) = error.detail()?.split_once(")=(")?;
+    let (_, quoted) = before_values.split_once('(')?;
+    let list = quoted.replace('"', "");
+    let columns = || list.split(", ");
+    let mut unique = shape.indexes().filter(|index| index.kind <= IndexKind::Unique);
+    unique.find(|index| index.columns().eq(columns()) || shape.former_columns(index).eq(columns()))
 }

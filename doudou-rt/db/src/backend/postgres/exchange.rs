@@ -129,13 +129,14 @@ impl PostgresPhysical {
             commands.push_back(Command::Fence(doudou_context::random().cast_signed()));
         }
         let is_plain = self.is_lent || self.shared_socket.is_none();
+
         // A pooler closes the connection if it has no server session available. If nothing has run
         // yet (a read, or the start of a transaction), reconnect and retry until `DB_WAIT_MS` is
         // over.
-        let may_move = self.is_pooled
+        let may_reconnect = self.is_pooled
             && self.status == IDLE
             && matches!(commands.front(), Some(Command::Begin(_) | Command::Identify));
-        let start = may_move.then(Instant::now);
+        let start = if may_reconnect { Some(Instant::now()) } else { None };
         let count = commands.len();
         let fetch = !matches!(work, Work::Simple(_) | Work::Run { fetch: false, .. });
         let received = loop {
@@ -145,14 +146,20 @@ impl PostgresPhysical {
                 false => self.pipeline(work).await,
                 _ => Box::pin(self.send_commands()).await,
             };
+
             let is_lost = received.as_ref().is_err_and(errors::is_lost);
-            let start = start.filter(|_| is_lost && self.trip.commands.len() == count);
-            match start.and_then(|start| self.server.wait.checked_sub(start.elapsed())) {
-                Some(time_left) => Box::pin(self.reconnect(time_left)).await?,
-                None => break received,
-            }
+            let has_run_nothing = self.trip.commands.len() == count;
+            let time_left = match start {
+                Some(start) if is_lost && has_run_nothing => {
+                    self.server.wait.checked_sub(start.elapsed())
+                }
+                _ => None,
+            };
+            let Some(time_left) = time_left else { break received };
+            Box::pin(self.reconnect(time_left)).await?;
             commands = mem::take(&mut self.trip.commands);
         };
+
         #[cfg(feature = "pipeline")]
         if !is_plain {
             return self.finish_trip(received).await;

@@ -21,7 +21,6 @@ use super::{arguments, casts, errors, wire};
 use crate::driver::Outcome;
 use crate::sql::Effect;
 use crate::sql::tokens::{Kind, with_comments};
-use crate::table::Shape;
 
 /// The total size in bytes of SQL text above which the caches `retyped` and `multiranges` are
 /// cleared.
@@ -69,17 +68,18 @@ impl PostgresPhysical {
             let results = self.exchange(Work::Simple(request.text.as_str())).await?;
             return Ok(results.last()?.into_outcome(Arc::default(), None));
         }
+
         let (statement, arguments) = self.fit(request).await?;
         #[cfg(feature = "pipeline")]
         if statement.driver.is_none() {
             let (results, columns) = self.run_fitted(request, &statement, &[arguments]).await?;
             return Ok(results.last()?.into_outcome(columns, self.server.zone.clone()));
         }
+
         let prepared = statement.driver.as_ref().expect("without a pipeline, sqlx prepares");
-        let plans =
-            request.shape.is_some_and(|shape| needs_own_plan(shape, statement.text.as_str()));
+        let plans_anew = needs_own_plan(request, &statement);
         let (results, columns) =
-            self.run_plainly((&statement, prepared), &arguments, request.fetch, plans).await?;
+            self.run_plainly(&statement, prepared, &arguments, request.fetch, plans_anew).await?;
         Ok(results.last()?.into_outcome(columns, self.server.zone.clone()))
     }
 
@@ -106,19 +106,27 @@ impl PostgresPhysical {
             .collect())
     }
 
+    /// Discards the cached descriptions that a request must not use.
+    fn forget_outdated(&mut self, request: &Request) {
+        let epoch = self.server.epoch.load(Ordering::Relaxed);
+        if self.epoch != epoch && !self.statements.is_empty() {
+            self.statements.forget();
+        }
+        self.epoch = epoch;
+
+        // Never reuse the description of `FETCH` or `EXECUTE`: the same text can return different
+        // columns. A retry couldn't repair that, because a rollback doesn't move a cursor back.
+        if request.shape.is_none() && request.starts_with(["FETCH", "EXECUTE"]) {
+            self.statements.forget_one(&request.text);
+        }
+    }
+
     /// Describes the request's statement, adding casts where the arguments or columns need them.
     /// Returns that statement, and the arguments encoded for it.
     async fn fit(&mut self, request: &Request) -> sqlx::Result<(Arc<Described>, Vec<u8>)> {
         let Request { text, values, fetch, .. } = request;
-        let epoch = self.server.epoch.load(Ordering::Relaxed);
-        if std::mem::replace(&mut self.epoch, epoch) != epoch && !self.statements.is_empty() {
-            self.statements.forget();
-        }
-        // Never reuse the description of `FETCH` or `EXECUTE`: the same text can return different
-        // columns. A retry couldn't repair that, because a rollback doesn't move a cursor back.
-        if request.shape.is_none() && request.starts_with(["FETCH", "EXECUTE"]) {
-            self.statements.forget_one(text);
-        }
+        self.forget_outdated(request);
+
         let mut may_be_stale = !self.statements.is_empty();
         let (mut statement, values, mut bound) = loop {
             let mut statement = self.describe(text, values.len()).await?;
@@ -127,21 +135,28 @@ impl PostgresPhysical {
                 let text = Box::pin(self.retyped(statement.text.as_str(), &casts)).await?;
                 statement = self.describe(&text, values.len()).await?;
             }
+
             let types = &statement.parameters;
             let values = arguments::spell_flags(values, types);
             let bound = wire::bind(&values, types);
             let is_outgrown = bound
                 .as_ref()
                 .is_err_and(|misfits| misfits.iter().any(|at| is_narrow(&types[*at])));
-            if !(is_outgrown && std::mem::take(&mut may_be_stale)) {
+            let must_describe_again = is_outgrown && may_be_stale;
+            if !must_describe_again {
                 break (statement, values, bound);
             }
+            may_be_stale = false;
             self.forget();
         };
-        let misfits = bound.as_ref().err().map_or(&[][..], Vec::as_slice);
+
+        let misfits: &[usize] = match &bound {
+            Ok(_) => &[],
+            Err(misfits) => misfits,
+        };
         let columns = if *fetch { &*statement.columns } else { &[] };
         if let Some(text) =
-            casts::through_text(statement.text.as_str(), (&statement.parameters, misfits), columns)
+            casts::through_text(statement.text.as_str(), &statement.parameters, misfits, columns)
         {
             statement = self.describe(&AssertSqlSafe(text).into_sql_str(), values.len()).await?;
             bound = wire::bind(&values, &statement.parameters);
@@ -164,9 +179,9 @@ impl PostgresPhysical {
         statement: &Described,
         lists: &[Vec<u8>],
     ) -> sqlx::Result<(Results, Arc<[Column]>)> {
-        let is_kept = !std::mem::take(&mut self.memory.distrusts_pooler)
-            && self.statements.are_kept
-            && !request.shape.is_some_and(|shape| needs_own_plan(shape, statement.text.as_str()));
+        let distrusts_pooler = std::mem::take(&mut self.memory.distrusts_pooler);
+        let is_kept =
+            !distrusts_pooler && self.statements.are_kept && !needs_own_plan(request, statement);
         let can_undo =
             request.effect == Effect::None || self.is_wrapping || self.is_in_transaction();
         let preparation = match (is_kept, can_undo) {
@@ -176,6 +191,8 @@ impl PostgresPhysical {
         };
         let work = Work::Run { statement, preparation, lists, fetch: request.fetch };
         let results = self.exchange(work).await;
+
+        // Compare the types that the server has just reported, if any, with the cached ones.
         let mut columns = Arc::clone(&statement.columns);
         match self.trip.description.take() {
             Some(actual) if actual == statement.description => {
@@ -194,6 +211,7 @@ impl PostgresPhysical {
             }
             None => {}
         }
+
         let results = results?;
         if results.0.len() == lists.len() {
             Ok((results, columns))
@@ -240,20 +258,26 @@ fn is_narrow(ty: &Type) -> bool {
 ///
 /// Such a statement is planned for each run. A cached prepared statement may get a generic plan
 /// from its sixth run on, and that plan can't use the partial index.
-fn needs_own_plan(shape: &Shape, sql: &str) -> bool {
-    let is_compared = |column: &str| {
-        let name = identifier(column);
-        let mut follows_column = false;
-        with_comments(sql, NUMBERED).skip_while(|token| !token.is("WHERE")).any(|token| {
-            let is_argument = follows_column && token.kind == Kind::Mark;
-            let is_operator = token.kind == Kind::Word || token.is("= <> < <= > >= ( )");
-            follows_column = token.text == name || follows_column && is_operator;
-            is_argument
-        })
-    };
+fn needs_own_plan(request: &Request, statement: &Described) -> bool {
+    let Some(shape) = request.shape else { return false };
     let conditions = shape.indexes().filter_map(|index| index.condition.as_deref());
     let tokens = conditions.flat_map(|sql| with_comments(sql, NUMBERED));
     let mut columns =
         tokens.filter_map(|token| shape.position(token.text.trim_matches(['"', '`'])));
-    columns.any(|at| is_compared(&shape.columns()[at].name))
+    columns.any(|at| compares_with_argument(statement.text.as_str(), &shape.columns()[at].name))
+}
+
+/// Whether a placeholder follows a column after `WHERE`, with only operators, keywords and
+/// parentheses between them.
+fn compares_with_argument(sql: &str, column: &str) -> bool {
+    let name = identifier(column);
+    let mut follows_column = false;
+    for token in with_comments(sql, NUMBERED).skip_while(|token| !token.is("WHERE")) {
+        if follows_column && token.kind == Kind::Mark {
+            return true;
+        }
+        let is_operator = token.kind == Kind::Word || token.is("= <> < <= > >= ( )");
+        follows_column = token.text == name || follows_column && is_operator;
+    }
+    false
 }

@@ -1,6 +1,7 @@
 //! Maps PostgreSQL's column types to the ORM's types, and encodes values for them. It also provides
 //! the casts through which a column is compared if its type differs from its field's.
 
+use chrono::NaiveDateTime;
 use doudou_model::declared::{self, DefaultValue};
 use doudou_model::postgres::types::{Spelling, column_type, rust_type};
 use sea_query::Value;
@@ -28,11 +29,7 @@ pub(super) fn definition(table: &declared::Table, column: &declared::Column) -> 
         }
         (Holds::Float, _) => Type::Float { is_single: true },
         (Holds::Double, _) => Type::DOUBLE,
-        (Holds::Decimal | Holds::BigDecimal, _) => {
-            let scale = arguments.get(1).map_or(Some(0), |scale| scale.parse().ok());
-            let sizes = size.and_then(|precision| u8::try_from(precision).ok()).zip(scale);
-            sizes.map_or(Type::Numeric, |(precision, scale)| Type::Decimal { precision, scale })
-        }
+        (Holds::Decimal | Holds::BigDecimal, _) => decimal_type(size, &arguments),
         (Holds::Text, _) => match &*name {
             "char" | "character" => Type::Text { length: size.or(Some(1)), is_fixed: true },
             _ => Type::Text { length: size, is_fixed: name == "bpchar" },
@@ -46,14 +43,7 @@ pub(super) fn definition(table: &declared::Table, column: &declared::Column) -> 
         (Holds::Instant, _) => Type::DateTime { digits, is_utc: true },
         _ => Type::Native,
     };
-    let literal = match &column.default {
-        Some(DefaultValue::Number(number)) => Some(number.clone()),
-        Some(DefaultValue::Sql(sql)) if ty.is_string() && ty != Type::BYTES => {
-            let text = sql.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
-            text.filter(|text| !text.contains('\'')).map(str::to_owned)
-        }
-        _ => None,
-    };
+    let default = initial_value(column, &ty);
     Definition {
         ty,
         is_nullable: column.nullable,
@@ -62,16 +52,57 @@ pub(super) fn definition(table: &declared::Table, column: &declared::Column) -> 
         is_touched: column.on_update.is_some(),
         is_bits: false,
         is_unchecked: false,
-        default: column.has_default().then(|| literal.map_or(Initial::Computed, Initial::Literal)),
+        default,
     }
 }
 
-pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
-    let time = |time| match date_text(time, 'T', &Type::Date) {
-        (date, false) if ty == Some(&Type::Date) => date,
-        _ if ty.is_some_and(Type::is_string) => date_text(time, 'T', &Type::MICROSECONDS).0,
-        _ => date_text(time, 'T', &Type::MICROSECONDS).0 + "Z",
+/// Returns the type of `numeric(precision, scale)`. It has no limits unless both fit a `u8`.
+fn decimal_type(precision: Option<u32>, arguments: &[String]) -> Type {
+    let precision = precision.and_then(|precision| u8::try_from(precision).ok());
+    let scale = match arguments.get(1) {
+        Some(scale) => scale.parse::<u8>().ok(),
+        None => Some(0),
     };
+    match (precision, scale) {
+        (Some(precision), Some(scale)) => Type::Decimal { precision, scale },
+        _ => Type::Numeric,
+    }
+}
+
+/// Returns the default of a column with the type `ty`, if it has one.
+fn initial_value(column: &declared::Column, ty: &Type) -> Option<Initial> {
+    if !column.has_default() {
+        return None;
+    }
+    let is_text = ty.is_string() && *ty != Type::BYTES;
+    Some(match &column.default {
+        Some(DefaultValue::Number(number)) => Initial::Literal(number.clone()),
+        Some(DefaultValue::Sql(sql)) if is_text => match unquote(sql) {
+            Some(text) => Initial::Literal(text.to_owned()),
+            None => Initial::Computed,
+        },
+        _ => Initial::Computed,
+    })
+}
+
+/// Returns the content of a string literal, unless that has quotes itself.
+fn unquote(sql: &str) -> Option<&str> {
+    let text = sql.strip_prefix('\'')?.strip_suffix('\'')?;
+    if text.contains('\'') { None } else { Some(text) }
+}
+
+/// Writes a time for a column: as a date if that loses nothing in a `date` column, and otherwise
+/// with microseconds. Only a string column gets no `Z` at the end.
+fn time_text(time: NaiveDateTime, ty: Option<&Type>) -> String {
+    let (date, has_time_of_day) = date_text(time, 'T', &Type::Date);
+    if ty == Some(&Type::Date) && !has_time_of_day {
+        return date;
+    }
+    let (text, _) = date_text(time, 'T', &Type::MICROSECONDS);
+    if ty.is_some_and(Type::is_string) { text } else { text + "Z" }
+}
+
+pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
     Ok(match (value, ty) {
         (Bound::Null | Bound::Invalid(_), _) => Value::String(None),
         (Bound::Bool(flag), _) => i64::from(flag).into(),
@@ -103,7 +134,7 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         (Bound::Bytes(bytes), _) => bytes.into(),
         (Bound::Uuid(uuid), _) => uuid.to_string().into(),
         (Bound::Date(date), _) => date_text(date.into(), 'T', &Type::Date).0.into(),
-        (Bound::DateTime(at) | Bound::Timestamp(at), _) => time(at).into(),
+        (Bound::DateTime(at) | Bound::Timestamp(at), _) => time_text(at, ty).into(),
         (Bound::Time(micros), _) => clock_text(micros).into(),
     })
 }

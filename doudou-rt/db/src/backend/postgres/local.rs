@@ -45,9 +45,14 @@ impl Local {
     pub(super) fn change(&mut self, wanted: &Settings) -> Vec<Command> {
         let resets = self.originals.iter().rev().map(|(name, value)| set(name, value.as_deref()));
         let mut commands: Vec<_> = resets.collect();
-        let names = wanted.iter().map(|(name, _)| name);
-        let new = names.filter(|name| self.originals.iter().all(|(known, _)| known != *name));
-        commands.extend(new.cloned().map(Command::Original));
+
+        for (name, _) in wanted {
+            let is_known = self.originals.iter().any(|(known, _)| known == name);
+            if !is_known {
+                commands.push(Command::Original(name.clone()));
+            }
+        }
+
         if wanted.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
             commands.push(Command::Plain(KEEP_PATH.into()));
         }

@@ -7,15 +7,19 @@ use crate::sql::{Statement, tokens};
 /// Implements `Dialect::merge`: builds one `WITH` statement that updates the row if it exists, and
 /// inserts it otherwise. With soft delete, its last column is the result of `find`.
 pub(super) fn merge([find, update, insert]: [&Statement; 3]) -> Option<String> {
-    let shifted = |statement: &Statement, before: usize| {
-        replace_marks(statement.text.as_str(), NUMBERED, |_, at| format!("${}", before + at + 1))
-    };
-    let insert = shifted(insert, find.values.len() + update.values.len());
-    let update = shifted(update, find.values.len());
+    let insert = renumbered(insert, find.values.len() + update.values.len());
+    let update = renumbered(update, find.values.len());
+
+    // The row of the insert becomes a `SELECT`, which can have a condition.
     let tokens = tokens::split(&insert, NUMBERED);
-    let opening = tokens.windows(2).find(|pair| pair[0].is("VALUES") && pair[1].is("("))?;
-    let closing = tokens.windows(2).rfind(|pair| pair[0].is(")") && pair[1].is("RETURNING"))?;
-    let mark = find.shape.deleted.map_or("", |_| ", (TABLE doudou_old) AS doudou_mark");
+    let pairs = || tokens.array_windows::<2>();
+    let [keyword, opening] =
+        pairs().find(|[first, second]| first.is("VALUES") && second.is("("))?;
+    let [closing, returning] =
+        pairs().rfind(|[first, second]| first.is(")") && second.is("RETURNING"))?;
+
+    let has_soft_delete = find.shape.deleted.is_some();
+    let mark = if has_soft_delete { ", (TABLE doudou_old) AS doudou_mark" } else { "" };
     // The scalar subquery on `doudou_old` makes the statement fail if several rows match, which can
     // happen if the table lacks its unique index.
     Some(format!(
@@ -26,8 +30,13 @@ pub(super) fn merge([find, update, insert]: [&Statement; 3]) -> Option<String> {
          LEFT JOIN (SELECT *, true AS doudou_stored FROM doudou_updated \
          UNION ALL SELECT *, true FROM doudou_new) AS stored ON true",
         find = find.text.as_str(),
-        into = &insert[..opening[0].start],
-        values = &insert[opening[1].range().end..closing[0].start],
-        returning = &insert[closing[1].start..],
+        into = &insert[..keyword.start],
+        values = &insert[opening.range().end..closing.start],
+        returning = &insert[returning.start..],
     ))
+}
+
+/// Returns the text of a statement whose arguments follow `preceding` others.
+fn renumbered(statement: &Statement, preceding: usize) -> String {
+    replace_marks(statement.text.as_str(), NUMBERED, |_, at| format!("${}", preceding + at + 1))
 }

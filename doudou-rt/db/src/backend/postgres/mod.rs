@@ -115,6 +115,7 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
         let cure = "DB_PIPELINE needs a feature; run `cargo add doudou-rt --features db-pipeline`";
         return Err(Error::Config(cure.into()));
     }
+
     let mut target = target.clone();
     target.wants_shared_socket = options.pipeline;
     #[cfg(feature = "pipeline")]
@@ -130,6 +131,7 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
         target.wants_shared_socket = false;
     }
     target.may_tunnel = options.keepalives;
+
     let mut first =
         postgres::open(&target).await.map_err(|error| Error::Connection(error.to_string()))?;
     if first.is_balanced && (options.is_replica || !target.wants_replica()) {
@@ -147,10 +149,14 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
     for warning in first.warnings.iter().chain(&session_warnings) {
         doudou_text::log!(WARN, "{warning}");
     }
+
+    // An error is returned only after the connection is closed.
     let is_citus = citus::detect(&mut first.connection, options).await;
     physical::close(first.connection, first.shared_socket).await;
+    let is_citus = is_citus?;
+
     let zone = target.zone().filter(|zone| !zone.is_utc());
-    let dialect = PostgresDialect { is_citus: is_citus?, zone: zone.clone() };
+    let dialect = PostgresDialect { is_citus, zone: zone.clone() };
     let builder = Builder::new(dialect, &options.prefix);
     let mut remote = Remote::new(target.to_string(), builder, !first.is_read_only);
     remote.is_replica = options.is_replica;

@@ -23,6 +23,12 @@ const PARAMETERS: &str = "\
     JOIN pg_type t ON t.oid = p.type LEFT JOIN pg_type e ON e.oid = t.typelem \
     WHERE name = 'doudou_types' ORDER BY at";
 
+/// A row of [`PARAMETERS`].
+struct Parameter<'a> {
+    ty: &'a str,
+    sent_as: Option<&'a str>,
+}
+
 /// Returns whether sqlx failed while looking up a type, as it does for a multirange. The connection
 /// is still usable after this error.
 pub(super) fn is_cause(error: &sqlx::Error) -> bool {
@@ -38,18 +44,22 @@ pub(super) async fn through_text(physical: &mut PgConnection, sql: &str) -> sqlx
     let describe =
         format!("PREPARE doudou_types AS {sql}\n; {PARAMETERS}; DEALLOCATE doudou_types");
     let rows = physical.fetch_all(AssertSqlSafe(describe)).await?;
-    let types = rows.iter().map(|row| Ok((row.try_get(0)?, row.try_get(1)?)));
-    let types: Vec<(&str, Option<&str>)> = types.collect::<sqlx::Result<_>>()?;
-    let cast = replace_marks(sql, NUMBERED, |mark, at| match types[at] {
-        (ty, Some(text)) => format!("({mark}::{text}::{ty})"),
-        (_, None) => mark.to_owned(),
+    let mut parameters = Vec::new();
+    for row in &rows {
+        parameters.push(Parameter { ty: row.try_get(0)?, sent_as: row.try_get(1)? });
+    }
+
+    let cast = replace_marks(sql, NUMBERED, |mark, at| match parameters[at].sent_as {
+        Some(text) => format!("({mark}::{text}::{})", parameters[at].ty),
+        None => mark.to_owned(),
     });
     if tokens::writes(&tokens::split(sql, NUMBERED)) {
         return Ok(cast);
     }
+
     // `LEFT JOIN … ON false` returns one row with the query's column types, without running the
     // query.
-    let query = replace_marks(sql, NUMBERED, |_, at| format!("(NULL::{})", types[at].0));
+    let query = replace_marks(sql, NUMBERED, |_, at| format!("(NULL::{})", parameters[at].ty));
     let empty = format!("SELECT r.* FROM (SELECT) AS one LEFT JOIN ({query}\n) AS r ON false");
     let row = physical.fetch_one(AssertSqlSafe(empty)).await?;
     let mut columns = Vec::new();
@@ -61,7 +71,10 @@ pub(super) async fn through_text(physical: &mut PgConnection, sql: &str) -> sqlx
 
 async fn column_cast(physical: &mut PgConnection, column: &PgColumn) -> sqlx::Result<&'static str> {
     let ty = column.type_info();
-    let Some(oid) = ty.oid().filter(|_| Wire::of(&type_of(ty)).is_none()) else { return Ok("") };
+    let Some(oid) = ty.oid() else { return Ok("") };
+    if Wire::of(&type_of(ty)).is_some() {
+        return Ok("");
+    }
     let sql = format!("SELECT typcategory = 'A' FROM pg_type WHERE oid = {}", oid.0);
     let is_array = physical.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
     Ok(if is_array { "::text[]" } else { "::text" })

@@ -127,10 +127,12 @@ pub(super) async fn close(connection: PgConnection, shared_socket: Option<Shared
 
 impl PostgresPhysical {
     pub(super) fn new(
-        (inner, shared_socket): (PgConnection, Option<SharedSocket>),
+        inner: PgConnection,
+        shared_socket: Option<SharedSocket>,
         server: Arc<Server>,
         tenure: Tenure,
-        (is_pooled, identity): (bool, Option<Identity>),
+        is_pooled: bool,
+        identity: Option<Identity>,
         prelude: Option<String>,
     ) -> Self {
         Self {
@@ -169,12 +171,14 @@ impl PostgresPhysical {
     }
 
     fn failure(&mut self, error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
-        match errors::code(&error).filter(|_| self.is_pooled) {
-            // 0A000: the pooler's cached prepared statement is outdated. 26000: the pooler no
-            // longer keeps prepared statements, so stop naming them.
-            Some("0A000") => self.statements.generation += 1,
-            Some("26000") => self.statements.are_kept = false,
-            _ => {}
+        if self.is_pooled {
+            match errors::code(&error) {
+                // The pooler's cached prepared statement is outdated.
+                Some("0A000") => self.statements.generation += 1,
+                // The pooler no longer keeps prepared statements, so stop naming them.
+                Some("26000") => self.statements.are_kept = false,
+                _ => {}
+            }
         }
         if errors::has_new_columns(&error) {
             self.server.forget_statements();
@@ -224,9 +228,11 @@ impl PostgresPhysical {
     }
 
     fn begin(&mut self, level: Option<Isolation>) {
-        let with_level = |level: Isolation| format!("BEGIN ISOLATION LEVEL {}", level.as_sql());
-        self.pending
-            .push_back(Command::Begin(level.map(with_level).map_or("BEGIN".into(), Into::into)));
+        let sql = match level {
+            Some(level) => format!("BEGIN ISOLATION LEVEL {}", level.as_sql()).into(),
+            None => "BEGIN".into(),
+        };
+        self.pending.push_back(Command::Begin(sql));
         if let Some(prelude) = self.prelude.clone() {
             self.defer(prelude);
         }
@@ -241,9 +247,12 @@ impl PostgresPhysical {
     ) -> Result<(), Failure> {
         // Forget the server process. Once the transaction ends, the pooler may give it to another
         // client, whose statement we must not cancel.
-        self.identity.take_if(|_| self.is_pooled);
+        if self.is_pooled {
+            self.identity = None;
+        }
         self.is_wrapping = false;
         self.local = Local::default();
+
         if matches!(self.pending.front(), Some(Command::Begin(_))) {
             self.pending.clear();
             return Ok(());
@@ -270,6 +279,7 @@ impl PostgresPhysical {
         {
             return Err(Failure::refused(Error::invalid("a setting cannot have a NUL character")));
         }
+
         let needs_transaction = self.is_pooled && (!is_read || self.shared_socket.is_none())
             || self.prelude.is_some()
             || !request.settings.is_empty();
@@ -277,30 +287,11 @@ impl PostgresPhysical {
         let mut may_retry = !request.is_simple;
         loop {
             self.is_wrapping = is_wrapped;
-            if is_wrapped {
-                self.begin(None);
-            } else if self.guard == Some(Guard::Behind) {
-                self.defer(RELEASE_GUARD);
-                self.set_guard();
-            }
-            // The query for the server process makes the transaction take its snapshot, so skip it
-            // before `SET` and `LOCK`. After the snapshot, `SET TRANSACTION` would fail, and reads
-            // after `LOCK` wouldn't see the latest rows.
-            self.wants_identity =
-                is_wrapped || is_read || self.guard.is_some() && !request.precedes_snapshot();
-            if self.local.differs(&request.settings) {
-                self.pending.extend(self.local.change(&request.settings));
-            }
-            self.trip = Trip::default();
+            self.prepare_attempt(request);
             let (result, is_stale) = match self.execute_or_conflict(request).await {
                 Ok(result) => (result.map_err(|index| Error::Duplicate(index).into()), false),
-                // The session that the pooler assigned lacks our named prepared statements. Retry
-                // with unnamed ones.
-                Err(error)
-                    if self.statements.are_kept
-                        && matches!(self.trip.commands.front(), Some(Command::Identify))
-                        && errors::code(&error) == Some("26000") =>
-                {
+                // Retry with unnamed statements.
+                Err(error) if self.lacks_named_statements(&error) => {
                     (Err(self.failure(error, None)), true)
                 }
                 Err(error) if self.trip.has_failed_early() => {
@@ -310,6 +301,7 @@ impl PostgresPhysical {
                     }
                     return Err(failure);
                 }
+                // A statement such as `VACUUM` must run without the transaction.
                 Err(error)
                     if is_wrapped
                         && request.is_simple
@@ -325,20 +317,59 @@ impl PostgresPhysical {
                     (Err(self.failure(error, request.shape)), is_stale)
                 }
             };
-            match (&result, self.guard) {
-                (Err(Failure { damage: Damage::Connection, .. }), _) => return result,
-                (Ok(_), None) if is_wrapped => self.end(&["COMMIT"], request.shape).await?,
-                (Err(_), None) if is_wrapped => self.roll_back().await?,
-                (_, None) => {}
-                (Ok(_), _) if is_read => {}
-                (Ok(_), _) if request.effect != Effect::Passing => self.guard = Some(Guard::Behind),
-                _ => self.roll_back().await?,
+            if matches!(result, Err(Failure { damage: Damage::Connection, .. })) {
+                return result;
             }
+
+            // Keep or undo the statement's effects.
+            if self.is_in_transaction() {
+                if result.is_err() || request.effect == Effect::Passing {
+                    self.roll_back().await?;
+                } else if !is_read {
+                    self.guard = Some(Guard::Behind);
+                }
+            } else if is_wrapped && result.is_ok() {
+                self.end(&["COMMIT"], request.shape).await?;
+            } else if is_wrapped {
+                self.roll_back().await?;
+            }
+
             if !is_stale {
                 return result;
             }
             self.forget();
         }
+    }
+
+    /// Defers the commands that must precede a statement: its own `BEGIN` or a move of the guard,
+    /// and then its settings.
+    fn prepare_attempt(&mut self, request: &Request) {
+        if self.is_wrapping {
+            self.begin(None);
+        } else if self.guard == Some(Guard::Behind) {
+            self.defer(RELEASE_GUARD);
+            self.set_guard();
+        }
+
+        // The query for the server process makes the transaction take its snapshot, so skip it
+        // before `SET` and `LOCK`. After the snapshot, `SET TRANSACTION` would fail, and reads
+        // after `LOCK` wouldn't see the latest rows.
+        self.wants_identity = self.is_wrapping
+            || request.effect == Effect::None
+            || self.guard.is_some() && !request.precedes_snapshot();
+
+        if self.local.differs(&request.settings) {
+            self.pending.extend(self.local.change(&request.settings));
+        }
+        self.trip = Trip::default();
+    }
+
+    /// Whether an error shows that the session that the pooler assigned lacks our named prepared
+    /// statements.
+    fn lacks_named_statements(&self, error: &sqlx::Error) -> bool {
+        self.statements.are_kept
+            && matches!(self.trip.commands.front(), Some(Command::Identify))
+            && errors::code(error) == Some("26000")
     }
 
     /// Undoes the last statement: rolls back to the guard savepoint, or rolls back the statement's
@@ -388,8 +419,12 @@ impl PostgresPhysical {
         request: &Request,
     ) -> sqlx::Result<Result<Outcome, Index>> {
         let done = self.execute(request).await?;
-        let conflict = request.conflict.zip(request.shape).filter(|_| done.affected == 0);
-        let Some((index, shape)) = conflict else { return Ok(Ok(done)) };
+        if done.affected > 0 {
+            return Ok(Ok(done));
+        }
+        let (Some(index), Some(shape)) = (request.conflict, request.shape) else {
+            return Ok(Ok(done));
+        };
         let table = self.server.remote.builder.full_name(shape);
         Ok(if Box::pin(self.diverts_inserts(&table)).await? { Ok(done) } else { Err(index) })
     }
@@ -401,6 +436,7 @@ impl PhysicalConnection for PostgresPhysical {
         let request = Request::new(statement, fetch);
         Box::pin(async move {
             self.perform(&request).await.map_err(|failure| match failure.error {
+                // The statement alone was undone, and the caller can do its work with others.
                 Error::Other(_) | Error::Raised { .. } | Error::Denied { .. }
                     if is_tentative
                         && failure.damage != Damage::Connection

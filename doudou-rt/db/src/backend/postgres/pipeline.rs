@@ -53,7 +53,9 @@ impl PostgresPhysical {
             self.tenure.is_spoiled |= replayed.is_err();
             return Ok(());
         }
-        replayed.and(Err(malformed().into()))
+        // sqlx should have failed with the server's error.
+        replayed?;
+        Err(malformed().into())
     }
 
     fn write(&mut self, work: Work<'_>) -> Messages {
@@ -68,8 +70,8 @@ impl PostgresPhysical {
         for command in &self.trip.commands {
             match command {
                 Command::Identify => {
-                    let name = self.statements.own_name();
-                    if name.is_empty() || !self.statements.has_own {
+                    let name = self.statements.identify_name();
+                    if name.is_empty() || !self.statements.has_identify {
                         messages.parse(name, IDENTIFY, &[]);
                     }
                     messages.run(name, Format::Binary);
@@ -112,7 +114,7 @@ impl PostgresPhysical {
     /// `true`.
     pub(super) async fn receive(&mut self, is_enough: impl Fn(&Trip) -> bool) -> io::Result<()> {
         let Self { shared_socket, trip, local, identity, status, statements, is_pooled, .. } = self;
-        let has_identify = &mut statements.has_own;
+        let has_identify = &mut statements.has_identify;
         let mut parser =
             Parser { trip, local, identity, status, has_identify, is_pooled: *is_pooled };
         let take = |message: &[u8]| Ok(parser.read(message)? || is_enough(parser.trip));

@@ -25,7 +25,8 @@ use super::types::{Column, type_of};
 use crate::error::BoxError;
 
 fn columns_of(columns: &[PgColumn]) -> Arc<[Column]> {
-    let convert = |own: &PgColumn| Column { name: own.name().into(), ty: type_of(own.type_info()) };
+    let convert =
+        |column: &PgColumn| Column { name: column.name().into(), ty: type_of(column.type_info()) };
     columns.iter().map(convert).collect()
 }
 
@@ -33,9 +34,12 @@ fn parameters(statement: &PgStatement) -> &[PgTypeInfo] {
     statement.parameters().and_then(Either::left).unwrap_or_default()
 }
 
-/// An argument that is already in binary format, with its type, for passing to sqlx. `None` is
-/// `NULL`.
-struct Argument<'a>(Option<&'a [u8]>, &'a PgTypeInfo);
+/// An argument that is already in binary format, for passing to sqlx.
+struct Argument<'a> {
+    /// `None` is `NULL`.
+    bytes: Option<&'a [u8]>,
+    ty: &'a PgTypeInfo,
+}
 
 impl sqlx::Type<Postgres> for Argument<'_> {
     fn type_info() -> PgTypeInfo {
@@ -45,12 +49,13 @@ impl sqlx::Type<Postgres> for Argument<'_> {
 
 impl Encode<'_, Postgres> for Argument<'_> {
     fn produces(&self) -> Option<PgTypeInfo> {
-        Some(self.1.clone())
+        Some(self.ty.clone())
     }
 
     fn encode_by_ref(&self, out: &mut PgArgumentBuffer) -> Result<IsNull, BoxError> {
-        out.extend_from_slice(self.0.unwrap_or_default());
-        Ok(if self.0.is_some() { IsNull::No } else { IsNull::Yes })
+        let Some(bytes) = self.bytes else { return Ok(IsNull::Yes) };
+        out.extend_from_slice(bytes);
+        Ok(IsNull::No)
     }
 }
 
@@ -88,6 +93,8 @@ impl PostgresPhysical {
         }
         let sql = self.trip.commands.iter().map(Command::sql).collect::<Vec<_>>().join("; ");
         let mut results = self.inner.fetch_many(AssertSqlSafe(sql));
+
+        // Each command gives at most one row, and then its completion.
         let mut row = None;
         let mut done = 0;
         while let Some(result) = results.try_next().await? {
@@ -111,6 +118,7 @@ impl PostgresPhysical {
         if done < self.trip.commands.len() {
             return Err(malformed().into());
         }
+
         self.trip.commands.clear();
         self.status = b'T';
         Ok(())
@@ -149,11 +157,12 @@ impl PostgresPhysical {
             let message = "a write cannot return a multirange; cast it to `text`";
             sqlx::Error::InvalidArgument(message.into())
         })?;
+
         // sqlx returns the same allocations for as long as it caches a statement. Equal pointers
         // therefore show that our cached description is still current.
-        let is_current = |own: &PgStatement| {
-            ptr::eq(own.columns(), prepared.columns())
-                && ptr::eq(parameters(own), parameters(&prepared))
+        let is_current = |cached: &PgStatement| {
+            ptr::eq(cached.columns(), prepared.columns())
+                && ptr::eq(parameters(cached), parameters(&prepared))
         };
         if let Some(known) = self.statements.get(prepared.sql())
             && known.driver.as_ref().is_some_and(is_current)
@@ -198,7 +207,8 @@ impl PostgresPhysical {
     /// its arguments in binary format.
     pub(super) async fn run_plainly(
         &mut self,
-        (statement, prepared): (&Described, &PgStatement),
+        statement: &Described,
+        prepared: &PgStatement,
         encoded: &[u8],
         fetch: bool,
         needs_own_plan: bool,
@@ -208,8 +218,9 @@ impl PostgresPhysical {
         let mut arguments = PgArguments::default();
         arguments.reserve(count, encoded.len());
         for ty in &parameters(prepared)[..count] {
-            arguments.add(Argument(fields.value()?, ty)).map_err(sqlx::Error::Encode)?;
+            arguments.add(Argument { bytes: fields.value()?, ty }).map_err(sqlx::Error::Encode)?;
         }
+
         let mut text = statement.text.clone();
         let mut is_kept = self.inner.cached_statements_size() > 0;
         if is_kept && needs_own_plan {
@@ -218,6 +229,7 @@ impl PostgresPhysical {
             text = AssertSqlSafe(format!("{} ", text.as_str())).into_sql_str();
             is_kept = false;
         }
+
         let mut columns = Arc::clone(&statement.columns);
         let see = |actual: &[PgColumn]| {
             if !ptr::eq(actual, prepared.columns()) {
@@ -225,6 +237,7 @@ impl PostgresPhysical {
             }
         };
         let query = sqlx::query_with(text, arguments).persistent(is_kept);
-        Ok((collect(&mut self.inner, query, fetch, see).await?, columns))
+        let results = collect(&mut self.inner, query, fetch, see).await?;
+        Ok((results, columns))
     }
 }

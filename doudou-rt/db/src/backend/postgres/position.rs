@@ -45,19 +45,24 @@ const SEGMENT_HEADER: u64 = 40;
 pub(super) async fn read(physical: &mut PgConnection, is_replica: bool) -> sqlx::Result<Position> {
     let rows = physical.fetch_all(if is_replica { STANDBY } else { PRIMARY }).await?;
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
-    let number = |column| row.try_get(column).map(i64::cast_unsigned);
-    if !is_replica && number(0)? % PAGE == 0 {
+    let lsn = row.try_get(0).map(i64::cast_unsigned)?;
+    if !is_replica && lsn.is_multiple_of(PAGE) {
         // The WAL writer flushes whole pages, so this position may be inside a record, which no
         // standby can replay. On a quiet server, only a commit makes it flush the rest soon.
         physical.execute("SELECT pg_current_xact_id()").await?;
     }
+
     // If the last record ends a page, the insert position is after the next header, and the replay
     // position before it.
-    let end = match number(0)? {
-        lsn if lsn.checked_rem(number(1)?) == Some(SEGMENT_HEADER) => lsn - SEGMENT_HEADER,
-        lsn if lsn % PAGE == PAGE_HEADER => lsn - PAGE_HEADER,
-        lsn => lsn,
+    let segment_size = row.try_get(1).map(i64::cast_unsigned)?;
+    let end = if lsn.checked_rem(segment_size) == Some(SEGMENT_HEADER) {
+        lsn - SEGMENT_HEADER
+    } else if lsn % PAGE == PAGE_HEADER {
+        lsn - PAGE_HEADER
+    } else {
+        lsn
     };
+
     let mut position = Position::default();
     position.add(row.try_get(2)?, 0..=end);
     position.add_fact(row.try_get(3)?);

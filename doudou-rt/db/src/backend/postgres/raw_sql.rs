@@ -46,10 +46,14 @@ pub(super) fn replace_marks(
 ) -> String {
     let mut text = String::with_capacity(sql.len());
     let mut end = 0;
-    let mut counts = 0..;
+    let mut count = 0;
     for token in tokens::with_comments(sql, syntax) {
         let replacement = match token.kind {
-            Kind::Mark => replace(token.text, position(token, counts.next().unwrap_or_default())),
+            Kind::Mark => {
+                let at = position(token, count);
+                count += 1;
+                replace(token.text, at)
+            }
             Kind::Escaped => "?".to_owned(),
             _ => continue,
         };
@@ -95,35 +99,53 @@ fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
     let is_numbered = sql.contains('$') && marks(sql, NUMBERED).next().is_some();
     let syntax = if is_numbered { NUMBERED } else { PLAIN };
     let count = marks(sql, syntax).map(|(_, at)| at.saturating_add(1)).max().unwrap_or(0);
+
     // In a `CREATE` statement without arguments, `$1` is a parameter of the function being defined,
     // and not a placeholder.
     let is_definition = || arguments.is_empty() && is_at(&tokens::split(sql, syntax), 0, "CREATE");
-    if count != arguments.len() && !(syntax.marks == Marks::Numbered && is_definition()) {
+    if count != arguments.len() && !(is_numbered && is_definition()) {
         let error = tokens::wrong_count(sql, count, arguments.len());
         return Err(Error::Unsupported(format!("{error}; write `??` for the operator `?`")));
     }
-    let encode = |value: &Bound| {
-        if let Bound::Bool(is_set) = value {
-            return Ok(flag(*is_set));
-        }
-        coerce(value.clone(), Some(&Type::Native), Purpose::Store)
-            .and_then(|value| encode(value, Some(&Type::Native), Purpose::Store))
-            .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
-    };
-    Ok((syntax, arguments.iter().map(encode).collect::<Result<_>>()?))
+    Ok((syntax, arguments.iter().map(encode_argument).collect::<Result<_>>()?))
+}
+
+fn encode_argument(argument: &Bound) -> Result<Value> {
+    if let Bound::Bool(is_set) = argument {
+        return Ok(flag(*is_set));
+    }
+    coerce(argument.clone(), Some(&Type::Native), Purpose::Store)
+        .and_then(|value| encode(value, Some(&Type::Native), Purpose::Store))
+        .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
 }
 
 pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
     let (syntax, values) = bind(sql, arguments)?;
-    let operand = |(_, at): (_, usize)| {
+    let operands = marks(sql, syntax).filter_map(|(_, at)| {
         let value = Expr::Value(values.get(at)?.clone());
-        Some(
-            type_of(&arguments[at])
-                .into_iter()
-                .fold(value, |value, ty| fill(&format!("(?::{ty})"), value)),
-        )
-    };
-    tokens::condition(sql, syntax, marks(sql, syntax).filter_map(operand))
+        Some(match type_of(&arguments[at]) {
+            Some(ty) => fill(&format!("(?::{ty})"), value),
+            None => value,
+        })
+    });
+    tokens::condition(sql, syntax, operands)
+}
+
+/// Turns each placeholder into one of the form `$1`, with a cast if its argument has a fixed type.
+fn number_marks(sql: &str, syntax: Syntax, arguments: &[Bound]) -> String {
+    replace_marks(sql, syntax, |mark, at| {
+        let Some(argument) = arguments.get(at) else { return mark.to_owned() };
+        match type_of(argument) {
+            Some(ty) => format!("(${}::{ty})", at + 1),
+            None => format!("(${})", at + 1),
+        }
+    })
+}
+
+/// Whether SQL is certain to be a single statement. The body of a `DO` may contain semicolons.
+fn is_one_statement(sql: &str, tokens: &[Token<'_>]) -> bool {
+    !sql.contains(';')
+        || is_at(tokens, 0, "DO") && tokens.iter().all(|token| !token.is(";") && is_certain(token))
 }
 
 /// Returns an error if raw SQL must not run: it would begin a transaction, end the open one, or
@@ -147,12 +169,13 @@ fn refusal(physical: &PostgresPhysical, sql: &str, tokens: &[Token<'_>]) -> Opti
 /// pooler would then pass on to other clients.
 pub(super) fn refuse_state(request: &Request) -> Result<()> {
     let sql = request.text.as_str();
-    State::of(&tokens::split(sql, NUMBERED), &request.values).map_or(Ok(()), |state| {
-        Err(Error::Unsupported(format!(
-            "`{sql:.200}` would change a session that the pooler shares with other clients; {}",
-            state.cure()
-        )))
-    })
+    let Some(state) = State::of(&tokens::split(sql, NUMBERED), &request.values) else {
+        return Ok(());
+    };
+    Err(Error::Unsupported(format!(
+        "`{sql:.200}` would change a session that the pooler shares with other clients; {}",
+        state.cure()
+    )))
 }
 
 /// Logs a warning if a statement leaves session state that the next user of the pooled connection
@@ -181,28 +204,25 @@ pub(super) async fn run(
     let Script { text, arguments, fetch, is_pinned, settings, .. } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
     CAPABILITIES.check_size(&text, &values).map_err(Failure::refused)?;
+
     let mut tokens = tokens::split(&text, syntax);
     // Strip leading and trailing semicolons. The server ignores those empty statements, so they
     // must not hide the first word.
     tokens.drain(..tokens.iter().take_while(|token| token.is(";")).count());
     while tokens.pop_if(|last| last.is(";")).is_some() {}
-    let ends = tokens.first().zip(tokens.last());
-    let sql = ends.map_or("", |(first, last)| &text[first.start..last.range().end]);
+    let sql = match (tokens.first(), tokens.last()) {
+        (Some(first), Some(last)) => &text[first.start..last.range().end],
+        _ => "",
+    };
     if let Some(error) = refusal(physical, sql, &tokens) {
         return Err(Failure::refused(error));
     }
-    let numbered = replace_marks(sql, syntax, |mark, at| match arguments.get(at).map(type_of) {
-        Some(Some(ty)) => format!("(${}::{ty})", at + 1),
-        Some(None) => format!("(${})", at + 1),
-        None => mark.to_owned(),
-    });
-    let is_one_block = || {
-        is_at(&tokens, 0, "DO") && tokens.iter().all(|token| !token.is(";") && is_certain(token))
-    };
+
+    let numbered = number_marks(sql, syntax, &arguments);
     let request = Request {
         // Use the simple query protocol only for what is certainly one statement, and only if no
         // rows are needed: it would run several statements, and returns values as text.
-        is_simple: values.is_empty() && !fetch && (!sql.contains(';') || is_one_block()),
+        is_simple: values.is_empty() && !fetch && is_one_statement(sql, &tokens),
         text: AssertSqlSafe(numbered).into_sql_str(),
         values,
         fetch,
@@ -214,12 +234,14 @@ pub(super) async fn run(
     if !physical.is_pooled {
         note_state(physical, &request, is_pinned);
     }
+
     let is = |at, list| is_at(&tokens, at, list);
     let outcome = if physical.is_in_transaction() && is(0, "SET") && is(1, "TRANSACTION") {
         physical.perform_unguarded(&request).await?
     } else {
         physical.perform(&request).await?
     };
+
     if is(0, "SAVEPOINT ROLLBACK") {
         physical.cover_savepoint();
     }

@@ -66,7 +66,10 @@ impl Parser<'_> {
             // have completed, or after an error.
             b'Z' if trip.commands.is_empty() || !trip.error.is_empty() => {
                 [*self.status] = fields.bytes()?;
-                self.identity.take_if(|_| self.is_pooled && *self.status == IDLE);
+                // After a transaction, a pooler may give its server process to another client.
+                if self.is_pooled && *self.status == IDLE {
+                    *self.identity = None;
+                }
                 return Ok(true);
             }
             // Ignored messages: acknowledgements, `NotificationResponse`, `ParameterStatus`, and

@@ -64,10 +64,12 @@ impl RawRows {
     /// out of range.
     #[inline]
     pub(super) fn value(&self, row: usize, column: usize) -> Option<&[u8]> {
-        match self.starts.get(row * self.width + column).filter(|_| column < self.width) {
-            Some(start) => Fields(&self.bytes[*start..]).value().ok()?,
-            None => self.from_driver.get(row)?.try_get_raw(column).ok()?.as_bytes().ok(),
+        if let Some(start) = self.starts.get(row * self.width + column)
+            && column < self.width
+        {
+            return Fields(&self.bytes[*start..]).value().ok()?;
         }
+        self.from_driver.get(row)?.try_get_raw(column).ok()?.as_bytes().ok()
     }
 
     pub(super) fn fixed<const N: usize>(&self, row: usize, column: usize) -> io::Result<[u8; N]> {
@@ -111,11 +113,12 @@ impl ResultRows for Rows {
         let content = match decode(value, wire)? {
             Decoded::Content(content) => content,
             Decoded::Text(text) => {
-                let all = self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * width]);
-                Content::Bytes(all[row * width + column].get_or_init(|| text).as_bytes())
+                let texts = self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * width]);
+                Content::Bytes(texts[row * width + column].get_or_init(|| text).as_bytes())
             }
         };
-        Ok(Cell::new(content).in_zone(self.zone.as_ref().filter(|_| ty.oid != TIMESTAMPTZ)))
+        let zone = if ty.oid == TIMESTAMPTZ { None } else { self.zone.as_ref() };
+        Ok(Cell::new(content).in_zone(zone))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {

@@ -19,83 +19,154 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
     let Lookup { table, index, .. } = *lookup;
     let mut sql = Template::default();
     let columns: Vec<_> = lookup.columns.iter().map(|column| sql.slot(column.clone())).collect();
-    let column = |name: &str| {
-        let mut all = index.columns().zip(&columns);
-        all.find(|(own, _)| *own == name).map(|(_, slot)| slot.clone()).unwrap_or_default()
+    let slot_of = |name: &str| {
+        let found = index.columns().zip(&columns).find(|(column, _)| *column == name);
+        found.map(|(_, slot)| slot.clone()).unwrap_or_default()
     };
-    let Keys { document, is_long } = keys(table, index, column).ok_or_else(|| {
+    let Keys { document, is_long } = keys(table, index, slot_of).ok_or_else(|| {
         Error::Unsupported(format!(
             "the index `{}` needs text columns, or one `tsvector`",
             index.name
         ))
     })?;
-    let language = language(index);
-    let rank = |query: &str| format!("coalesce(ts_rank({document}, {query}), 0)");
-    // A stored `tsvector` has the server's own words.
-    let Some(is_long) = is_long else {
+    let searcher = Searcher { search, lookup, sql, columns, document, language: language(index) };
+    let Some(is_long) = is_long else { return Ok(searcher.in_stored_vector()) };
+
+    let mut must_scan = lookup.is_ngram() && search.is_unspaced();
+    if let Some(warning) = search.unsplit(lookup) {
+        warn_once(warning);
+        // A `language` may come with a parser that splits Chinese.
+        must_scan |= index.language.is_none();
+    }
+    if splits_words(index) || must_scan {
+        Ok(searcher.in_texts(&is_long))
+    } else {
+        Ok(searcher.in_parsed_words(&is_long))
+    }
+}
+
+/// Builds the SQL of one search. Its texts may contain slots of `sql`.
+struct Searcher<'a> {
+    search: &'a Search,
+    lookup: &'a Lookup<'a>,
+    sql: Template,
+    /// The indexed columns.
+    columns: Vec<String>,
+    /// The `tsvector` of a row.
+    document: String,
+    /// The text search configuration, as a literal.
+    language: String,
+}
+
+impl Searcher<'_> {
+    /// Searches a `tsvector` column, which has the server's own words and no text to test.
+    fn in_stored_vector(mut self) -> Found {
+        let search = self.search;
         let wanted = search.wanted.iter().map(tsquery).collect::<Vec<_>>().join(" & ");
         let excluded: String =
             search.excluded.iter().map(|phrase| format!(" & !({})", tsquery(phrase))).collect();
-        let [all, wanted] = [wanted.clone() + &excluded, wanted]
-            .map(|query| format!("to_tsquery({language}, {})", sql.slot(query)));
-        let condition = sql.fill(&format!("{document} @@ {all}"));
-        return Ok(Found { condition, relevance: sql.fill(&rank(&wanted)) });
-    };
-    let text = if lookup.is_spread {
-        // In a write, Citus accepts only immutable functions of a column.
-        let parts = columns
-            .iter()
-            .map(|column| format!(" || coalesce(CAST({column} AS text) || chr(1), '')"));
-        format!("(chr(1){})", parts.collect::<String>())
-    } else {
-        format!("concat_ws(chr(1), '', {}, '')", columns.join(", "))
-    };
-    let folding = if lookup.is_ngram() { Folding::Pairs } else { Folding::Collation };
-    let has = |sql: &mut Template, phrase: &Phrase| {
-        format!("{text} COLLATE \"C\" ~ {}", sql.slot(phrase.pattern(folding, escape)))
-    };
-    // A `language` may come with a parser that splits Chinese.
-    let must_scan = search.unsplit(lookup).map(warn_once).is_some() && index.language.is_none()
-        || lookup.is_ngram() && search.is_unspaced();
-    if splits_words(index) || must_scan {
+        let whole_query = self.query(wanted.clone() + &excluded);
+        let wanted_query = self.query(wanted);
+        let condition = self.sql.fill(&format!("{} @@ {whole_query}", self.document));
+        Found { condition, relevance: self.rank(&wanted_query) }
+    }
+
+    /// Tests the texts with regular expressions. The index narrows the rows down only if it has
+    /// doudou's own keys. `is_long` tests whether a row is too long for the index.
+    fn in_texts(mut self, is_long: &str) -> Found {
+        let search = self.search;
+        let text = self.joined_text();
         let mut condition = search.test(|phrase| {
-            let test = has(&mut sql, phrase);
-            sql.fill(&test)
+            let test = self.regex_test(&text, phrase);
+            self.sql.fill(&test)
         });
-        if splits_words(index) {
+
+        if splits_words(self.lookup.index) {
             let keys = search.wanted.iter().flat_map(Phrase::keys);
             let keys: Vec<_> = keys.map(|(key, is_prefix)| lexeme(&key, is_prefix)).collect();
-            let query = format!("lower({})::tsquery", sql.slot(keys.join(" & ")));
-            let candidates = format!("({document} @@ {query} OR {})", marked(&is_long));
-            condition = sql.fill(&candidates).and(condition);
+            let query = format!("lower({})::tsquery", self.sql.slot(keys.join(" & ")));
+            let candidates = format!("({} @@ {query} OR {})", self.document, marked(is_long));
+            condition = self.sql.fill(&candidates).and(condition);
         }
-        return Ok(Found { condition, relevance: search.coverage(sql.fill(&text), "length") });
+        Found { condition, relevance: search.coverage(self.sql.fill(&text), "length") }
     }
-    let query = all_words(search, &language, &mut sql);
-    let long_rows = long_rows(lookup, &is_long, &mut sql);
-    let candidates = sql.fill(&format!("({document} @@ {query} OR {long_rows})"));
-    let mut test = |phrase: &Phrase, is_wanted: bool| -> Expr {
-        let mut test = if index.language.is_some() {
-            let query = format!("to_tsquery({language}, {})", sql.slot(tsquery(&spaced(phrase))));
-            let found = in_windows(&columns.join(", "), &parsed(index, "part"), &query);
-            // A stop word such as "the" gives an empty `tsquery`, which matches no row. Treat a
-            // wanted stop word as found, so that the other words decide.
-            if is_wanted { format!("numnode({query}) = 0 OR {found}") } else { found }
-        } else {
-            has(&mut sql, phrase)
-        };
-        if is_wanted && phrase.words().len() == 1 {
-            test = format!("NOT {is_long} OR {test}");
+
+    /// Searches an index of the words that the server's parser finds, and then tests each phrase.
+    /// `is_long` tests whether a row is too long for the index.
+    fn in_parsed_words(mut self, is_long: &str) -> Found {
+        let search = self.search;
+        let has_language = self.lookup.index.language.is_some();
+        let text = self.joined_text();
+        let query = all_words(search, &self.language, &mut self.sql);
+        let long_rows = long_rows(self.lookup, is_long, &mut self.sql);
+        let mut condition =
+            self.sql.fill(&format!("({} @@ {query} OR {long_rows})", self.document));
+
+        for phrase in &search.wanted {
+            let mut test = if has_language {
+                // A stop word such as "the" gives an empty `tsquery`, which matches no row. Treat a
+                // wanted stop word as found, so that the other words decide.
+                let phrase_query = self.query(tsquery(&spaced(phrase)));
+                format!("numnode({phrase_query}) = 0 OR {}", self.query_test(&phrase_query))
+            } else {
+                self.regex_test(&text, phrase)
+            };
+            // The index has decided on a single word already, except in a long row.
+            if phrase.words().len() == 1 {
+                test = format!("NOT {is_long} OR {test}");
+            }
+            condition = condition.and(self.sql.fill(&format!("({test})")));
         }
-        sql.fill(&format!("({test})"))
-    };
-    let wanted: Vec<_> = search.wanted.iter().map(|phrase| test(phrase, true)).collect();
-    let excluded = search.excluded.iter().map(|phrase| test(phrase, false).not());
-    let mut condition = wanted.into_iter().chain(excluded).fold(candidates, Expr::and);
-    if index.language.is_some() {
-        condition = condition.and(sql.fill(&format!("numnode({query}) > 0")));
+
+        for phrase in &search.excluded {
+            let test = if has_language {
+                let phrase_query = self.query(tsquery(&spaced(phrase)));
+                self.query_test(&phrase_query)
+            } else {
+                self.regex_test(&text, phrase)
+            };
+            condition = condition.and(self.sql.fill(&format!("({test})")).not());
+        }
+
+        if has_language {
+            // A search for stop words alone finds nothing, not even the long rows.
+            condition = condition.and(self.sql.fill(&format!("numnode({query}) > 0")));
+        }
+        Found { condition, relevance: self.rank(&query) }
     }
-    Ok(Found { condition, relevance: sql.fill(&rank(&query)) })
+
+    /// Returns the call of `to_tsquery` for a text.
+    fn query(&mut self, text: String) -> String {
+        let text = self.sql.slot(text);
+        format!("to_tsquery({}, {text})", self.language)
+    }
+
+    fn rank(&self, query: &str) -> Expr {
+        self.sql.fill(&format!("coalesce(ts_rank({}, {query}), 0)", self.document))
+    }
+
+    /// Returns the texts of all columns, with a boundary between them and at each end.
+    fn joined_text(&self) -> String {
+        if !self.lookup.is_spread {
+            return format!("concat_ws(chr(1), '', {}, '')", self.columns.join(", "));
+        }
+        // In a write, Citus accepts only immutable functions of a column.
+        let columns = self.columns.iter();
+        let parts =
+            columns.map(|column| format!(" || coalesce(CAST({column} AS text) || chr(1), '')"));
+        format!("(chr(1){})", parts.collect::<String>())
+    }
+
+    /// Tests the [`joined_text`](Self::joined_text) for a phrase.
+    fn regex_test(&mut self, text: &str, phrase: &Phrase) -> String {
+        let folding = if self.lookup.is_ngram() { Folding::Pairs } else { Folding::Collation };
+        format!("{text} COLLATE \"C\" ~ {}", self.sql.slot(phrase.pattern(folding, escape)))
+    }
+
+    /// Tests the whole texts of the columns against a `tsquery`, without the index.
+    fn query_test(&self, query: &str) -> String {
+        in_windows(&self.columns.join(", "), &parsed(self.lookup.index, "part"), query)
+    }
 }
 
 fn lexeme(text: &str, is_prefix: bool) -> String {
@@ -105,8 +176,10 @@ fn lexeme(text: &str, is_prefix: bool) -> String {
 
 /// Returns the whole words of a phrase, and the prefix that follows them.
 fn split_prefix(phrase: &Phrase) -> (&str, Option<&str>) {
+    if !phrase.is_prefix {
+        return (&phrase.text, None);
+    }
     match phrase.text.rsplit_once(is_separator) {
-        _ if !phrase.is_prefix => (&phrase.text, None),
         Some((words, prefix)) => (words, Some(prefix)),
         None => ("", Some(&phrase.text)),
     }
@@ -115,12 +188,14 @@ fn split_prefix(phrase: &Phrase) -> (&str, Option<&str>) {
 /// Returns the argument of `to_tsquery` for a phrase.
 fn tsquery(phrase: &Phrase) -> String {
     let (words, prefix) = split_prefix(phrase);
-    let words = (!words.is_empty()).then(|| lexeme(words, false));
-    words
-        .into_iter()
-        .chain(prefix.map(|prefix| lexeme(prefix, true)))
-        .collect::<Vec<_>>()
-        .join(" <-> ")
+    let mut lexemes = Vec::new();
+    if !words.is_empty() {
+        lexemes.push(lexeme(words, false));
+    }
+    if let Some(prefix) = prefix {
+        lexemes.push(lexeme(prefix, true));
+    }
+    lexemes.join(" <-> ")
 }
 
 /// Returns a phrase with spaces where the index has them.
@@ -134,10 +209,15 @@ fn all_words(search: &Search, language: &str, sql: &mut Template) -> String {
     let (words, prefixes): (Vec<_>, Vec<_>) = wanted.iter().map(split_prefix).unzip();
     let prefixes: Vec<_> =
         prefixes.into_iter().flatten().map(|prefix| lexeme(prefix, true)).collect();
+
     let parts = [("plainto_tsquery", words.join(" ")), ("to_tsquery", prefixes.join(" & "))];
-    let parts = parts.into_iter().filter(|(_, text)| !text.trim().is_empty());
-    let calls = parts.map(|(function, text)| format!("{function}({language}, {})", sql.slot(text)));
-    format!("({})", calls.collect::<Vec<_>>().join(" && "))
+    let mut calls = Vec::new();
+    for (function, text) in parts {
+        if !text.trim().is_empty() {
+            calls.push(format!("{function}({language}, {})", sql.slot(text)));
+        }
+    }
+    format!("({})", calls.join(" && "))
 }
 
 /// Returns a test of the index's second column.
@@ -150,11 +230,16 @@ fn marked(is_long: &str) -> String {
 fn long_rows(lookup: &Lookup<'_>, is_long: &str, sql: &mut Template) -> String {
     let Lookup { name, table, index, primary_key, .. } = lookup;
     // The subquery would reach all shards.
-    let inner =
-        keys(table, index, identifier).and_then(|keys| keys.is_long).filter(|_| !lookup.is_spread);
-    let (Some(key), Some(inner)) = (&table.primary_key, inner) else { return marked(is_long) };
+    if lookup.is_spread {
+        return marked(is_long);
+    }
+    let inner_is_long = keys(table, index, identifier).and_then(|keys| keys.is_long);
+    let (Some(key), Some(inner_is_long)) = (&table.primary_key, inner_is_long) else {
+        return marked(is_long);
+    };
+
     let name: Vec<_> = table.namespace.iter().chain([name]).map(|part| identifier(part)).collect();
-    let rows = format!("FROM {} WHERE {}", name.join("."), marked(&inner));
+    let rows = format!("FROM {} WHERE {}", name.join("."), marked(&inner_is_long));
     let tests = key.columns().zip(primary_key).map(|(name, outer)| {
         format!(
             "{} = ANY (ARRAY(SELECT {} {rows})) AND ",

@@ -74,7 +74,7 @@ impl Identity {
         Some(Self {
             process: row.try_get(0).ok()?,
             start: row.try_get(1).ok()?,
-            server: (row.len() > 2).then(|| row.try_get(2).ok()).flatten(),
+            server: if row.len() > 2 { row.try_get(2).ok() } else { None },
         })
     }
 
@@ -188,10 +188,11 @@ impl remote::Server for Server {
     async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<PostgresPhysical, Refusal> {
         let opened = self.open().await?;
         #[cfg(feature = "pipeline")]
-        let request = opened.is_pooled.then(|| postgres::CancelRequest::of(&opened)).flatten();
+        let request = if opened.is_pooled { postgres::CancelRequest::of(&opened) } else { None };
         let Opened { mut connection, shared_socket, is_pooled, is_read_only, rank, .. } = opened;
         self.remote.note_role(is_read_only);
         tenure.is_read_only = is_read_only;
+
         let failed = |error: sqlx::Error| Refusal {
             message: postgres::describe(&error),
             is_full: false,
@@ -199,6 +200,7 @@ impl remote::Server for Server {
         };
         let prelude =
             settings::apply(&mut connection, &self.target, is_pooled).await.map_err(failed)?;
+
         let mut identity = None;
         if !is_pooled {
             let [start, server] = ["backend_start", "pg_postmaster_start_time()"].map(microseconds);
@@ -211,10 +213,17 @@ impl remote::Server for Server {
         tenure.session = identity.as_ref().map(|identity| {
             SessionId::new(identity.server, identity.process.cast_unsigned().into())
         });
-        let ends = (connection, shared_socket);
+
         self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
-        let mut physical =
-            PostgresPhysical::new(ends, Arc::clone(self), tenure, (is_pooled, identity), prelude);
+        let mut physical = PostgresPhysical::new(
+            connection,
+            shared_socket,
+            Arc::clone(self),
+            tenure,
+            is_pooled,
+            identity,
+            prelude,
+        );
         physical.role = Role::new(rank, self.target.follows_roles() || self.remote.is_replica);
         #[cfg(feature = "pipeline")]
         if is_pooled {

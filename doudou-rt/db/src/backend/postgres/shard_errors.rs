@@ -18,17 +18,14 @@ pub(super) fn recognize(
     builder: &Builder,
 ) -> Option<Error> {
     let message = error.message();
-    let violated = || {
-        let name_in = |shape: &Shape| declared_name(&(shape.define)(&builder.prefix), error);
-        let has_key = |shape: &Shape| name_in(shape).is_some();
-        let shape =
-            statement.filter(|shape| has_key(shape)).or_else(|| builder.find_table(has_key))?;
-        Some((shape, name_in(shape)?))
-    };
     match error.code() {
-        "23505" => violated().map(|(shape, name)| duplicate(Some(shape), "", &name)),
+        "23505" => {
+            let (shape, name) = violated_key(error, statement, builder)?;
+            Some(duplicate(Some(shape), "", &name))
+        }
         "23001" | "23503" => {
-            violated().map(|(_, name)| Error::ForeignKey { constraint: Some(name) })
+            let (_, name) = violated_key(error, statement, builder)?;
+            Some(Error::ForeignKey { constraint: Some(name) })
         }
         "0A000" if statement.is_some_and(|shape| builder.is_spread(shape)) => {
             Some(Error::Unsupported(format!(
@@ -40,9 +37,24 @@ pub(super) fn recognize(
     }
 }
 
-/// Returns the ORM's name for the key of `table` that an error quotes.
-fn declared_name(table: &Table, error: &PgDatabaseError) -> Option<String> {
-    // During a rename, the key has the name that the old table or column gave it.
+/// Returns the table of the key that an error quotes, and the ORM's name for the key. The
+/// statement's own table is tried first.
+fn violated_key(
+    error: &PgDatabaseError,
+    statement: Option<&'static Shape>,
+    builder: &Builder,
+) -> Option<(&'static Shape, String)> {
+    let name_in = |shape: &Shape| declared_name(&(shape.define)(&builder.prefix), error);
+    let has_key = |shape: &Shape| name_in(shape).is_some();
+    let shape = match statement {
+        Some(shape) if has_key(shape) => shape,
+        _ => builder.find_table(has_key)?,
+    };
+    Some((shape, name_in(shape)?))
+}
+
+/// Returns a table with its old name, and with the old names of the columns in its indexes.
+fn before_renames(table: &Table) -> Table {
     let mut former = table.clone();
     former.name = table.renamed_from.clone().unwrap_or(former.name);
     for part in former.indexes.iter_mut().flat_map(|index| &mut index.parts) {
@@ -52,11 +64,19 @@ fn declared_name(table: &Table, error: &PgDatabaseError) -> Option<String> {
             *name = old;
         }
     }
+    former
+}
+
+/// Returns the ORM's name for the key of `table` that an error quotes.
+fn declared_name(table: &Table, error: &PgDatabaseError) -> Option<String> {
+    // During a rename, the key has the name that the old table or column gave it.
+    let former = before_renames(table);
     // Translated messages have other quotes.
     let mut quoted = error.message().split(['"', '«', '»']).skip(1).step_by(2).map(str::trim);
-    let name = match quoted
-        .find_map(|name| key_of_shard(table, name).or_else(|| key_of_shard(&former, name)))?
-    {
+    let key = quoted
+        .find_map(|name| key_of_shard(table, name).or_else(|| key_of_shard(&former, name)))?;
+
+    let name = match key {
         Key::Index(index) if index.kind == IndexKind::Primary => PRIMARY,
         Key::Index(index) => &index.name,
         // Only the form with the tenant exists on shards.
@@ -69,16 +89,23 @@ fn declared_name(table: &Table, error: &PgDatabaseError) -> Option<String> {
     Some(name.to_owned())
 }
 
+/// Returns the key of `table` that has this name on a shard.
 fn key_of_shard<'a>(table: &'a Table, on_shard: &str) -> Option<Key<'a>> {
     let (name, shard) = on_shard.rsplit_once('_')?;
     shard.parse::<u64>().ok()?;
-    key_named(table, name).or_else(|| {
-        // A long name is cut at a character, and followed by a hash.
-        let (start, _) = name
-            .rsplit_once('_')
-            .filter(|(_, hash)| hash.len() == 8 && on_shard.len() > LONGEST - 4)?;
-        let names = of_keys(std::slice::from_ref(table)).concat();
-        let mut keys = Key::all(table).zip(names).filter(|(_, name)| name.starts_with(start));
-        keys.next().filter(|_| keys.next().is_none()).map(|(key, _)| key)
-    })
+    if let Some(key) = key_named(table, name) {
+        return Some(key);
+    }
+
+    // A long name is cut at a character, and followed by a hash.
+    let (start, hash) = name.rsplit_once('_')?;
+    let is_shortened = hash.len() == 8 && on_shard.len() > LONGEST - 4;
+    if !is_shortened {
+        return None;
+    }
+    let names = of_keys(std::slice::from_ref(table)).concat();
+    let mut candidates = Key::all(table).zip(names).filter(|(_, name)| name.starts_with(start));
+    let (key, _) = candidates.next()?;
+    let is_ambiguous = candidates.next().is_some();
+    if is_ambiguous { None } else { Some(key) }
 }

@@ -24,30 +24,19 @@ impl State {
     /// examined, and not the stored functions that it calls.
     pub(super) fn of(tokens: &[Token<'_>], values: &[Value]) -> Option<Self> {
         let is = |at, list| is_at(tokens, at, list);
-        let find = |first, second| {
-            (0..tokens.len()).filter(move |at| is(at + 1, second) && is(*at, first))
-        };
-        let has = |first, second| find(first, second).next().is_some();
-        let is_temporary = is(0, "CREATE") && has("CREATE REPLACE LOCAL GLOBAL", "TEMP TEMPORARY")
-            || is(0, "SELECT WITH") && has("INTO LOCAL GLOBAL", "TEMP TEMPORARY")
-            || is(0, "CREATE") && has("TABLE VIEW FUNCTION SEQUENCE EXISTS", "pg_temp");
         if is(0, "LISTEN") {
             Some(Self::Listener)
-        } else if is(0, "PREPARE")
-            || is(0, "DECLARE") && has("WITH", "HOLD")
-            || is_temporary && !has("COMMIT", "DROP")
-        {
+        } else if creates_object(tokens) {
             Some(Self::Object)
         } else if is(0, "CREATE GRANT REVOKE") {
+            // These may name a function without calling it.
             None
-        } else if has(SESSION_LOCKS, "(") {
+        } else if has_pair(tokens, SESSION_LOCKS, "(") {
             Some(Self::Lock)
+        } else if changes_setting(tokens, values) {
+            Some(Self::Setting)
         } else {
-            let sets = is(0, "RESET DISCARD LOAD")
-                || has("UPDATE", "pg_settings")
-                || is(0, "SET") && !is(1, "LOCAL TRANSACTION CONSTRAINTS")
-                || find("set_config", "(").any(|at| !is_local(&tokens[at + 1..], values));
-            sets.then_some(Self::Setting)
+            None
         }
     }
 
@@ -63,9 +52,52 @@ impl State {
     }
 }
 
+/// Whether a token of the list `first` is followed by one of the list `second`.
+fn has_pair(tokens: &[Token<'_>], first: &str, second: &str) -> bool {
+    tokens.windows(2).any(|pair| pair[1].is(second) && pair[0].is(first))
+}
+
+/// Whether a statement creates a [`State::Object`].
+fn creates_object(tokens: &[Token<'_>]) -> bool {
+    let is = |at, list| is_at(tokens, at, list);
+    let has = |first, second| has_pair(tokens, first, second);
+    let is_temporary = is(0, "CREATE") && has("CREATE REPLACE LOCAL GLOBAL", "TEMP TEMPORARY")
+        || is(0, "SELECT WITH") && has("INTO LOCAL GLOBAL", "TEMP TEMPORARY")
+        || is(0, "CREATE") && has("TABLE VIEW FUNCTION SEQUENCE EXISTS", "pg_temp");
+    is(0, "PREPARE")
+        || is(0, "DECLARE") && has("WITH", "HOLD")
+        || is_temporary && !has("COMMIT", "DROP")
+}
+
+/// Whether a statement changes a setting beyond the end of its transaction.
+fn changes_setting(tokens: &[Token<'_>], values: &[Value]) -> bool {
+    let is = |at, list| is_at(tokens, at, list);
+    let mut calls = (0..tokens.len()).filter(|&at| is(at + 1, "(") && is(at, "set_config"));
+    is(0, "RESET DISCARD LOAD")
+        || has_pair(tokens, "UPDATE", "pg_settings")
+        || is(0, "SET") && !is(1, "LOCAL TRANSACTION CONSTRAINTS")
+        || calls.any(|at| !is_local(&tokens[at + 1..], values))
+}
+
 /// Returns whether the last argument of a `set_config` call, `is_local`, is true. The tokens of
 /// `call` start at the opening parenthesis.
 fn is_local(call: &[Token<'_>], values: &[Value]) -> bool {
+    let Some(argument) = last_argument(call) else { return false };
+    if argument.is("true 'true' 't' 'on'") {
+        return true;
+    }
+    let Some(value) = bound_value(argument.text, values) else { return false };
+    as_flag(value) == Some(true) || *value == Value::BigInt(Some(1))
+}
+
+/// Returns the value of a placeholder such as `$1`, or `None` for any other text.
+fn bound_value<'a>(mark: &str, values: &'a [Value]) -> Option<&'a Value> {
+    let number: usize = mark.strip_prefix('$')?.parse().ok()?;
+    values.get(number.checked_sub(1)?)
+}
+
+/// Returns the first token of a call's last argument, apart from opening parentheses.
+fn last_argument<'a>(call: &'a [Token<'a>]) -> Option<&'a Token<'a>> {
     let mut depth = 0;
     let mut last = None;
     for token in call {
@@ -78,9 +110,5 @@ fn is_local(call: &[Token<'_>], values: &[Value]) -> bool {
             last.get_or_insert(token);
         }
     }
-    let argument =
-        || values.get(last?.text.strip_prefix('$')?.parse::<usize>().ok()?.checked_sub(1)?);
-    last.is_some_and(|last| last.is("true 'true' 't' 'on'"))
-        || argument()
-            .is_some_and(|value| as_flag(value) == Some(true) || *value == Value::BigInt(Some(1)))
+    last
 }

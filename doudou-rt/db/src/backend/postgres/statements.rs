@@ -71,11 +71,18 @@ impl Hasher for TextHasher {
     }
 }
 
+/// A statement in the cache.
+struct Entry {
+    statement: Arc<Described>,
+    /// The value of [`Statements::clock`] at its last use, for LRU eviction.
+    last_used: u64,
+}
+
 #[derive(Default)]
 pub(super) struct Statements {
-    /// The cached statements by SQL text, each with the value of `clock` at its last use, for LRU
-    /// eviction.
-    known: HashMap<SqlStr, (Arc<Described>, u64), BuildHasherDefault<TextHasher>>,
+    /// The cached statements by SQL text.
+    known: HashMap<SqlStr, Entry, BuildHasherDefault<TextHasher>>,
+    /// The number of lookups so far.
     clock: u64,
     capacity: usize,
     weights: Prepared,
@@ -89,11 +96,12 @@ pub(super) struct Statements {
     /// clients can't collide in a pooler's shared session.
     prefix: String,
     /// Whether the internal query that finds the server process is prepared under
-    /// [`Self::own_name`].
-    pub(super) has_own: bool,
+    /// [`Self::identify_name`].
+    pub(super) has_identify: bool,
     /// The number of times that a pooler's cached statement proved outdated. It is hashed into a
     /// comment in each statement's text, so that the pooler prepares the statement again.
     pub(super) generation: u32,
+    /// The names of the statements that the next round trip closes on the server.
     closing: Vec<String>,
 }
 
@@ -113,15 +121,17 @@ impl Statements {
 
     /// Returns the prepared statement name of the internal query that finds the server process. It
     /// is empty if named statements aren't used.
-    pub(super) fn own_name(&self) -> &str {
+    pub(super) fn identify_name(&self) -> &str {
         if self.are_kept { &self.prefix } else { "" }
     }
 
     /// Evicts the statements whose last use was at or before `time`. The next round trip closes
     /// them on the server.
     fn forget_until(&mut self, time: u64) {
-        for (_, (statement, _)) in self.known.extract_if(|_, (_, used)| *used <= time) {
-            self.closing.extend(self.are_kept.then(|| statement.name.clone()));
+        for (_, entry) in self.known.extract_if(|_, entry| entry.last_used <= time) {
+            if self.are_kept {
+                self.closing.push(entry.statement.name.clone());
+            }
         }
     }
 
@@ -132,17 +142,18 @@ impl Statements {
     }
 
     pub(super) fn forget_one(&mut self, text: &SqlStr) {
-        let removed = self.known.remove(text);
-        self.is_driver_outdated |= removed.is_some();
-        let removed = removed.filter(|_| self.are_kept);
-        self.closing.extend(removed.map(|(statement, _)| statement.name.clone()));
+        let Some(entry) = self.known.remove(text) else { return };
+        self.is_driver_outdated = true;
+        if self.are_kept {
+            self.closing.push(entry.statement.name.clone());
+        }
     }
 
     pub(super) fn get(&mut self, text: &SqlStr) -> Option<Arc<Described>> {
         self.clock += 1;
-        let (statement, used) = self.known.get_mut(text)?;
-        *used = self.clock;
-        Some(Arc::clone(statement))
+        let entry = self.known.get_mut(text)?;
+        entry.last_used = self.clock;
+        Some(Arc::clone(&entry.statement))
     }
 
     /// Accounts for the size of a new statement, and evicts all cached statements if the total
@@ -154,25 +165,28 @@ impl Statements {
         }
     }
 
+    /// Evicts the least recently used statement if the cache is full.
     pub(super) fn make_room(&mut self) {
         if self.known.len() >= self.capacity {
-            self.forget_until(self.known.values().map(|(_, used)| *used).min().unwrap_or(0));
+            let oldest = self.known.values().map(|entry| entry.last_used).min();
+            self.forget_until(oldest.unwrap_or(0));
         }
     }
 
     pub(super) fn add(&mut self, statement: Described) -> Arc<Described> {
         let statement = Arc::new(statement);
-        self.known.insert(statement.text.clone(), (Arc::clone(&statement), self.clock));
+        let entry = Entry { statement: Arc::clone(&statement), last_used: self.clock };
+        self.known.insert(statement.text.clone(), entry);
         statement
     }
 
     /// Adapts the cache after a reconnect: keeps the descriptions, but marks every statement as not
     /// prepared.
     pub(super) fn move_to(&mut self, new: &Self) {
-        for (statement, _) in self.known.values() {
-            statement.is_prepared.store(false, Ordering::Relaxed);
+        for entry in self.known.values() {
+            entry.statement.is_prepared.store(false, Ordering::Relaxed);
         }
-        self.has_own = false;
+        self.has_identify = false;
         self.are_kept &= new.are_kept;
     }
 }
@@ -254,13 +268,14 @@ impl PostgresPhysical {
         text: &SqlStr,
         arguments: usize,
     ) -> sqlx::Result<Arc<Described>> {
-        let all = &mut self.statements;
-        all.weigh(text, arguments);
-        all.make_room();
-        let name = format!("{}_{}", all.prefix, all.clock);
+        let cache = &mut self.statements;
+        cache.weigh(text, arguments);
+        cache.make_room();
+        let name = format!("{}_{}", cache.prefix, cache.clock);
+
         // Behind a pooler, describe the unnamed statement. For a named one, the pooler would use
         // its cached version, which may be outdated.
-        let is_prepared = all.are_kept && !self.is_pooled;
+        let is_prepared = cache.are_kept && !self.is_pooled;
         let work =
             Work::Describe { name: if is_prepared { &name } else { "" }, sql: text.as_str() };
         self.exchange(work).await?;
@@ -269,6 +284,7 @@ impl PostgresPhysical {
             self.statements.closing.push(name);
             return Err(error);
         }
+
         let types = &self.memory.types;
         let parameters = description.parameters.iter().map(|oid| types.get(*oid)).collect();
         let columns = types.columns(&description).collect();

@@ -38,7 +38,8 @@ pub(super) fn type_of(ty: &PgTypeInfo) -> Type {
         name => name,
     };
     // sqlx names a type that it has not looked up `?`, and `kind()` would panic for it.
-    let kind = match (name != "?").then(|| ty.kind()) {
+    let known_kind = if name == "?" { None } else { Some(ty.kind()) };
+    let kind = match known_kind {
         Some(PgTypeKind::Enum(_)) => Kind::Enum,
         Some(PgTypeKind::Domain(base)) => Kind::Domain(type_of(base).into()),
         Some(PgTypeKind::Array(element)) => Kind::Array(type_of(element).into()),
@@ -57,8 +58,16 @@ pub(super) struct Column {
 #[derive(Default, PartialEq, Eq, Hash)]
 pub(super) struct Description {
     pub(super) parameters: Vec<u32>,
-    /// The name, type OID and type modifier of each result column.
-    columns: Vec<(String, u32, [u8; 4])>,
+    columns: Vec<ColumnDescription>,
+}
+
+#[derive(PartialEq, Eq, Hash)]
+struct ColumnDescription {
+    name: String,
+    /// The OID of its type.
+    oid: u32,
+    /// The type modifier, such as a length. It only makes two descriptions differ.
+    modifier: [u8; 4],
 }
 
 #[cfg(feature = "pipeline")]
@@ -74,40 +83,47 @@ impl Description {
             let _origin = fields.bytes::<6>()?;
             let oid = u32::from_be_bytes(fields.bytes()?);
             let _size = fields.bytes::<2>()?;
-            self.columns.push((name, oid, fields.bytes()?));
+            let modifier = fields.bytes()?;
+            self.columns.push(ColumnDescription { name, oid, modifier });
             let _format = fields.bytes::<2>()?;
         }
         Ok(())
     }
 }
 
-/// A cache of `pg_type` rows by OID. Each has the type's name, its `typtype`, and the OID of its
-/// base type (for a domain) or element type (for an array), or else 0.
+/// A cache of `pg_type` rows by OID.
 #[derive(Default)]
-pub(super) struct Types(HashMap<u32, (String, u8, u32)>);
+pub(super) struct Types(HashMap<u32, TypeRow>);
+
+struct TypeRow {
+    name: String,
+    /// `e` for an enum, `d` for a domain, and `b` for a base type, which includes arrays.
+    typtype: u8,
+    /// The OID of the base type of a domain or the element type of an array, or else 0.
+    inner: u32,
+}
 
 #[cfg(feature = "pipeline")]
 impl Types {
     pub(super) fn get(&self, oid: u32) -> Type {
-        let (name, kind) = match (built_in(oid), self.0.get(&oid)) {
-            (Some((_, name)), _) => (name.to_owned(), Kind::Plain),
-            (None, None) => (oid.to_string(), Kind::Plain),
-            (None, Some((name, letter, inner))) => {
-                let kind = match (letter, *inner) {
-                    (b'e', _) => Kind::Enum,
-                    (b'd', base) => Kind::Domain(self.get(base).into()),
-                    (b'b', element @ 1..) => Kind::Array(self.get(element).into()),
-                    _ => Kind::Plain,
-                };
-                (name.clone(), kind)
-            }
+        if let Some((_, name)) = built_in(oid) {
+            return Type { oid, name: name.to_owned(), kind: Kind::Plain };
+        }
+        let Some(row) = self.0.get(&oid) else {
+            return Type { oid, name: oid.to_string(), kind: Kind::Plain };
         };
-        Type { oid, name, kind }
+        let kind = match row.typtype {
+            b'e' => Kind::Enum,
+            b'd' => Kind::Domain(self.get(row.inner).into()),
+            b'b' if row.inner != 0 => Kind::Array(self.get(row.inner).into()),
+            _ => Kind::Plain,
+        };
+        Type { oid, name: row.name.clone(), kind }
     }
 
     pub(super) fn columns(&self, description: &Description) -> impl Iterator<Item = Column> {
         let columns = description.columns.iter();
-        columns.map(|(name, oid, _)| Column { name: name.clone(), ty: self.get(*oid) })
+        columns.map(|column| Column { name: column.name.clone(), ty: self.get(column.oid) })
     }
 }
 
@@ -119,13 +135,14 @@ impl PostgresPhysical {
         const INNER: &str =
             "CASE WHEN typtype = 'b' AND typcategory = 'A' THEN typelem ELSE typbasetype END";
         let mut oids = description.parameters.clone();
-        oids.extend(description.columns.iter().map(|(_, oid, _)| oid));
+        oids.extend(description.columns.iter().map(|column| column.oid));
         oids.retain(|oid| built_in(*oid).is_none() && !self.memory.types.0.contains_key(oid));
         oids.sort_unstable();
         oids.dedup();
         if oids.is_empty() {
             return Ok(());
         }
+
         let sql = format!(
             "WITH RECURSIVE needed (id) AS (SELECT unnest(ARRAY{oids:?}::oid[]) \
              UNION SELECT {INNER} FROM pg_catalog.pg_type JOIN needed ON oid = id) \
@@ -135,9 +152,10 @@ impl PostgresPhysical {
         let rows = self.exchange(Work::Query(&sql)).await?.last()?;
         for row in 0..rows.count {
             let name = String::from_utf8_lossy(rows.value(row, 1).ok_or_else(malformed)?);
-            let [letter] = rows.fixed(row, 2)?;
-            let entry = (name.into_owned(), letter, u32::from_be_bytes(rows.fixed(row, 3)?));
-            self.memory.types.0.insert(u32::from_be_bytes(rows.fixed(row, 0)?), entry);
+            let [typtype] = rows.fixed(row, 2)?;
+            let inner = u32::from_be_bytes(rows.fixed(row, 3)?);
+            let oid = u32::from_be_bytes(rows.fixed(row, 0)?);
+            self.memory.types.0.insert(oid, TypeRow { name: name.into_owned(), typtype, inner });
         }
         Ok(())
     }

@@ -37,8 +37,21 @@ pub(super) struct Catalogue {
     version: Option<i64>,
     /// Whether a foreign key is checked only at the commit.
     pub(super) has_deferred_key: bool,
-    /// By name in lower case: the `CREATE TABLE` statement, and its columns once they are needed.
-    tables: HashMap<String, (String, OnceLock<HashMap<String, Stored>>)>,
+    /// The tables by their names in lower case.
+    tables: HashMap<String, Table>,
+}
+
+struct Table {
+    /// The `CREATE TABLE` statement.
+    sql: String,
+    /// The columns by their names in lower case. They are parsed when they are first needed.
+    columns: OnceLock<HashMap<String, Stored>>,
+}
+
+impl Table {
+    fn columns(&self) -> &HashMap<String, Stored> {
+        self.columns.get_or_init(|| read_columns(&self.sql))
+    }
 }
 
 impl Catalogue {
@@ -54,7 +67,8 @@ impl Catalogue {
         let sql = "SELECT lower(name), sql FROM sqlite_master WHERE type = 'table'";
         let tables: Vec<(String, String)> = sqlx::query_as(sql).fetch_all(physical).await?;
         let has_deferred_key = tables.iter().any(|(_, sql)| has_deferred_key(sql));
-        let tables = tables.into_iter().map(|(name, sql)| (name, (sql, OnceLock::new())));
+        let tables =
+            tables.into_iter().map(|(name, sql)| (name, Table { sql, columns: OnceLock::new() }));
         Ok(Some(Self { version: Some(version), has_deferred_key, tables: tables.collect() }))
     }
 
@@ -64,8 +78,7 @@ impl Catalogue {
 
     /// Returns the table's decimals and times that doudou made, by their names in lower case.
     pub(super) fn encoded_columns(&self, table: &str) -> impl Iterator<Item = (&str, &Type)> {
-        let found = self.tables.get(table).into_iter();
-        let columns = found.flat_map(|(sql, columns)| columns.get_or_init(|| read_columns(sql)));
+        let columns = self.tables.get(table).into_iter().flat_map(Table::columns);
         columns.filter_map(|(name, stored)| match stored {
             Stored::Own(
                 ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. } | Type::Time(_)),
@@ -76,8 +89,8 @@ impl Catalogue {
 
     /// Returns `None` for a column of a view, and for one that does not exist.
     pub(super) fn column(&self, table: &str, name: &str) -> Option<&Stored> {
-        let (sql, columns) = self.tables.get(&table.to_ascii_lowercase())?;
-        columns.get_or_init(|| read_columns(sql)).get(&name.to_ascii_lowercase())
+        let table = self.tables.get(&table.to_ascii_lowercase())?;
+        table.columns().get(&name.to_ascii_lowercase())
     }
 }
 
@@ -94,22 +107,36 @@ fn read_columns(sql: &str) -> HashMap<String, Stored> {
     let mut is_strict = false;
     for token in tokens::with_comments(sql, SYNTAX) {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-        match (depth, definitions.last_mut()) {
-            (0, _) => is_strict |= token.is("STRICT"),
-            (1, _) if token.is("( ,") => definitions.push(Vec::new()),
-            (_, Some(last)) if token.kind != Kind::Comment || !last.is_empty() => last.push(token),
-            _ => {}
+        if depth == 0 {
+            is_strict |= token.is("STRICT");
+        } else if depth == 1 && token.is("( ,") {
+            definitions.push(Vec::new());
+        } else if let Some(definition) = definitions.last_mut() {
+            let is_leading_comment = token.kind == Kind::Comment && definition.is_empty();
+            if !is_leading_comment {
+                definition.push(token);
+            }
         }
     }
-    let read = |definition: &Vec<Token<'_>>| {
-        let (name, rest) = definition.split_first()?;
-        let own = rest.get(1).and_then(|comment| own_type(comment.text)).filter(|_| is_strict);
-        let stored = own.map_or_else(|| foreign(rest), Stored::Own);
-        name.name()
-            .filter(|_| !name.is("CONSTRAINT PRIMARY UNIQUE CHECK FOREIGN"))
-            .zip(Some(stored))
-    };
-    definitions.iter().filter_map(read).collect()
+    definitions.iter().filter_map(|definition| read_column(definition, is_strict)).collect()
+}
+
+/// Returns the name and the storage of a column, or `None` for the definition of a constraint.
+fn read_column(definition: &[Token<'_>], is_strict: bool) -> Option<(String, Stored)> {
+    let (name, rest) = definition.split_first()?;
+    if name.is("CONSTRAINT PRIMARY UNIQUE CHECK FOREIGN") {
+        return None;
+    }
+    let name = name.name()?;
+
+    // doudou notes its type in a comment after SQLite's.
+    if is_strict
+        && let Some(comment) = rest.get(1)
+        && let Some(ty) = own_type(comment.text)
+    {
+        return Some((name, Stored::Own(ty)));
+    }
+    Some((name, foreign(rest)))
 }
 
 fn own_type(comment: &str) -> Option<Type> {

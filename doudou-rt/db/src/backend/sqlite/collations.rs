@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-use chrono::{SubsecRound as _, Timelike as _};
+use chrono::{NaiveDateTime, SubsecRound as _, Timelike as _};
 use serde_json::Value;
 
 use crate::sql::decimal;
@@ -21,46 +21,58 @@ pub(super) const ALL: [(&str, Compare); 5] = [
 
 /// Also reads the exponent with which SQLite writes a large or small float.
 fn decimals(left: &str, right: &str) -> Ordering {
-    let [left, right] =
-        [left, right].map(|text| match text.contains('e').then(|| text.parse::<f64>()) {
-            Some(Ok(number)) => Cow::Owned(number.to_string()),
-            _ => Cow::Borrowed(text),
-        });
-    decimal::compare(&left, &right)
+    decimal::compare(&without_exponent(left), &without_exponent(right))
+}
+
+fn without_exponent(text: &str) -> Cow<'_, str> {
+    if text.contains('e')
+        && let Ok(number) = text.parse::<f64>()
+    {
+        return Cow::Owned(number.to_string());
+    }
+    Cow::Borrowed(text)
 }
 
 /// Like [`decimals`], but other texts come last and keep their order. A collation spreads to the
 /// whole expression around it, such as a `CASE` that returns names.
 fn numbers(left: &str, right: &str) -> Ordering {
-    match [left, right].map(|text| text.parse::<f64>().is_ok_and(f64::is_finite)) {
-        [true, true] => decimals(left, right),
-        [one, other] => other.cmp(&one).then_with(|| left.cmp(right)),
+    let is_number = |text: &str| text.parse::<f64>().is_ok_and(f64::is_finite);
+    match (is_number(left), is_number(right)) {
+        (true, true) => decimals(left, right),
+        (true, false) => Ordering::Less,
+        (false, true) => Ordering::Greater,
+        (false, false) => left.cmp(right),
     }
 }
 
 /// Compares by the microsecond. Another text, such as `2026-01`, is compared with the ISO form of
 /// a time.
 fn times(left: &str, right: &str) -> Ordering {
-    let read = |text| {
-        let time = parse_date_time(text).map_err(|_| text)?.trunc_subsecs(6);
-        Ok::<_, &str>(time.with_nanosecond(time.nanosecond().min(999_999_000)))
-    };
-    match (read(left), read(right)) {
-        (Ok(Some(time)), Err(text)) => format!("{time:?}").as_str().cmp(text),
-        (Err(text), Ok(Some(time))) => text.cmp(format!("{time:?}").as_str()),
-        (one, other) => one.cmp(&other),
+    match (read_time(left), read_time(right)) {
+        (Some(left), Some(right)) => left.cmp(&right),
+        (Some(time), None) => format!("{time:?}").as_str().cmp(right),
+        (None, Some(time)) => left.cmp(format!("{time:?}").as_str()),
+        (None, None) => left.cmp(right),
     }
+}
+
+/// Parses a time to the microsecond. A leap second becomes the last microsecond before it.
+fn read_time(text: &str) -> Option<NaiveDateTime> {
+    let time = parse_date_time(text).ok()?.trunc_subsecs(6);
+    time.with_nanosecond(time.nanosecond().min(999_999_000))
 }
 
 /// Makes JSON documents equal if they differ only in spelling and in the order of their members.
 fn documents(left: &str, right: &str) -> Ordering {
-    let read = |text| {
-        let mut value: Value = serde_json::from_str(text).map_err(|_| text)?;
-        value.sort_all_objects();
-        normalize_numbers(&mut value);
-        Ok::<_, &str>(value.to_string())
-    };
-    if left == right { Ordering::Equal } else { read(left).cmp(&read(right)) }
+    if left == right { Ordering::Equal } else { canonical_json(left).cmp(&canonical_json(right)) }
+}
+
+/// Returns the canonical form of a document. Any other text is the error, and so sorts last.
+fn canonical_json(text: &str) -> Result<String, &str> {
+    let mut value: Value = serde_json::from_str(text).map_err(|_| text)?;
+    value.sort_all_objects();
+    normalize_numbers(&mut value);
+    Ok(value.to_string())
 }
 
 /// Turns `1.0` into `1`.

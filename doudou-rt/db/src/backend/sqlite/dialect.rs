@@ -108,6 +108,7 @@ impl<'a> Units<'a> {
         }
     }
 
+    /// Converts a stored decimal to a count of units.
     fn read(&self, number: Expr) -> Expr {
         if self.is_text {
             return exact(fill("(replace(?, '.', '') + 0)", number), self.column);
@@ -122,6 +123,7 @@ impl<'a> Units<'a> {
         fill(&sql, number)
     }
 
+    /// Converts a count of units to the text of a decimal.
     fn write(&self, units: Expr) -> Expr {
         let scale = self.scale;
         let digits = format!("printf('%0{}d', abs(?))", u16::from(self.scale) + 1);
@@ -310,14 +312,16 @@ impl Dialect for SqliteDialect {
         form: &Form,
     ) -> Result<Expr> {
         let (operator, amount) = step;
+
         // The column itself is given, not its view, unless it is foreign or holds text.
-        let own =
-            Form { view: form.view.clone().filter(|_| form.stored.is_string()), ..form.clone() };
-        if let Some(units) = Units::of(column, &own)? {
-            return Ok(
-                units.write(exact(units.read(view).binary(operator, units.read(amount)), column))
-            );
+        let given_view = if form.stored.is_string() { form.view.clone() } else { None };
+        let given_form = Form { view: given_view, ..form.clone() };
+        if let Some(units) = Units::of(column, &given_form)? {
+            let new = units.read(view).binary(operator, units.read(amount));
+            return Ok(units.write(exact(new, column)));
         }
+
+        let new = view.binary(operator, amount);
         let store = |new| match form.stored {
             Type::Binary { .. } => fill("CAST(? AS BLOB)", new),
             _ => new,
@@ -325,15 +329,14 @@ impl Dialect for SqliteDialect {
         let limit = match (&form.stored, column.field.kind) {
             (Type::Float { is_single: true }, _) | (_, FieldKind::Single) => f32::MAX.into(),
             (Type::Float { .. }, _) | (_, FieldKind::Double) => f64::MAX,
-            (_, FieldKind::Decimal(_)) if form.is_foreign => {
-                return Ok(view.binary(operator, amount));
-            }
-            _ => return Ok(store(exact(view.binary(operator, amount), column))),
+            (_, FieldKind::Decimal(_)) if form.is_foreign => return Ok(new),
+            _ => return Ok(store(exact(new, column))),
         };
+
         let is_single = form.stored == Type::Float { is_single: true };
-        let new = if is_single { forms::to_single("(?)") } else { "?".to_owned() };
-        let sql = format!("iif(abs(?) > {limit:e}, {}, {new})", raise(Fault::Range, column));
-        Ok(store(fill(&sql, view.binary(operator, amount))))
+        let rounded = if is_single { forms::to_single("(?)") } else { "?".to_owned() };
+        let sql = format!("iif(abs(?) > {limit:e}, {}, {rounded})", raise(Fault::Range, column));
+        Ok(store(fill(&sql, new)))
     }
 
     /// A transaction holds the lock of the whole database, so no conflict can arise after a read.

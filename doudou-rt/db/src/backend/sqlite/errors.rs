@@ -8,6 +8,25 @@ use crate::driver::errors::{self, duplicate, missing, missing_column, missing_ta
 use crate::error::Error;
 use crate::table::{Column, Shape};
 
+// The primary result codes, with SQLite's names. They are the low byte of an extended code.
+const ERROR: u32 = 1;
+const BUSY: u32 = 5;
+const LOCKED: u32 = 6;
+const READONLY: u32 = 8;
+const FULL: u32 = 13;
+const TOOBIG: u32 = 18;
+const CONSTRAINT: u32 = 19;
+const MISMATCH: u32 = 20;
+
+// The extended result codes.
+const CONSTRAINT_CHECK: u32 = 275;
+const IOERR_WRITE: u32 = 778;
+const CONSTRAINT_NOTNULL: u32 = 1299;
+const CONSTRAINT_PRIMARYKEY: u32 = 1555;
+const CONSTRAINT_TRIGGER: u32 = 1811;
+const CONSTRAINT_UNIQUE: u32 = 2067;
+const CONSTRAINT_DATATYPE: u32 = 3091;
+
 /// An error that a statement raises for a value of a column.
 #[derive(Clone, Copy)]
 pub(super) enum Fault {
@@ -31,8 +50,11 @@ pub(super) fn raise(fault: Fault, column: &Column) -> String {
     format!("json_extract('0', 'doudou:{fault}:{name}')")
 }
 
+/// Recognizes the error from the SQL of [`raise`].
 fn raised(message: &str) -> Option<Error> {
-    let (fault, column) = message.split_once("'doudou:")?.1.split('\'').next()?.split_once(':')?;
+    let (_, rest) = message.split_once("'doudou:")?;
+    let quoted = rest.split('\'').next()?;
+    let (fault, column) = quoted.split_once(':')?;
     if fault == (Fault::Range as u8).to_string() {
         return Some(Error::invalid(format!("the result for the column `{column}` is too large")));
     }
@@ -55,9 +77,13 @@ pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Fai
 /// Returns whether a commit that failed with this error may have taken effect.
 pub(super) fn may_have_committed(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code()?.parse::<u32>().ok());
-    // These come before the commit is written: no transaction, a lock, a read-only file, a full
-    // disk, a constraint and a failed write. A failed flush, for example, comes after it.
-    !code.is_some_and(|code| matches!(code & 0xff, 1 | 5 | 6 | 8 | 13 | 19) || code == 778)
+    let Some(code) = code else { return true };
+    // `ERROR` means that there is no transaction. A failed flush, for example, comes after the
+    // commit is written.
+    let precedes_commit =
+        matches!(code & 0xff, ERROR | BUSY | LOCKED | READONLY | FULL | CONSTRAINT)
+            || code == IOERR_WRITE;
+    !precedes_commit
 }
 
 /// Returns whether a message ends in `table.column`, for a column that the table's struct lacks.
@@ -67,36 +93,47 @@ fn lacks_column(shape: &Shape, message: &str) -> bool {
     message.split_once(&table).is_some_and(|(_, column)| shape.position(column).is_none())
 }
 
+/// Converts the message of a unique violation. It ends with the columns, as in `t.a, t.b`, or else
+/// with `index 't.name'`.
+fn unique_violation(message: &str, shape: Option<&'static Shape>) -> Option<Error> {
+    let (_, list) = message.split_once(": ")?;
+    let (table, rest) =
+        list.trim_start_matches("index '").trim_end_matches('\'').split_once('.')?;
+    let columns = rest.replace(&format!(", {table}."), ",");
+    let declared = shape.into_iter().flat_map(Shape::indexes).find(|index| {
+        matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
+            && index.columns().eq(columns.split(','))
+    });
+    Some(duplicate(shape, table, declared.map_or(&columns, |index| &index.name)))
+}
+
 fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option<Error> {
     let code: u32 = error.code()?.parse().ok()?;
     let message = error.message();
     let says = |texts: &[&str]| texts.iter().any(|text| message.contains(text));
     Some(match (code & 0xff, code) {
-        (_, 1555 | 2067) => {
-            // SQLite names the columns, `t.a, t.b`, or else `index 't.name'`.
-            let (_, list) = message.split_once(": ")?;
-            let (table, rest) =
-                list.trim_start_matches("index '").trim_end_matches('\'').split_once('.')?;
-            let columns = rest.replace(&format!(", {table}."), ",");
-            let declared = shape.into_iter().flat_map(Shape::indexes).find(|index| {
-                matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
-                    && index.columns().eq(columns.split(','))
-            });
-            duplicate(shape, table, declared.map_or(&columns, |index| &index.name))
+        (_, CONSTRAINT_PRIMARYKEY | CONSTRAINT_UNIQUE) => unique_violation(message, shape)?,
+        (CONSTRAINT, _) if message.starts_with("FOREIGN KEY") => {
+            Error::ForeignKey { constraint: None }
         }
-        (19, _) if message.starts_with("FOREIGN KEY") => Error::ForeignKey { constraint: None },
-        (_, 1811) => Error::Raised { code: None, message: message.to_owned() },
-        (_, 1299) if shape.is_some_and(|shape| lacks_column(shape, message)) => missing(message),
-        // Too big, not an integer key, or against CHECK, NOT NULL or the column's type.
-        (_, 18 | 20 | 275 | 1299 | 3091) => Error::invalid(message),
-        (1, _) if says(&["no such column", "has no column"]) => missing_column(message, shape),
-        (1, _) if says(&["no such table"]) => missing_table(message),
-        (1, _) if says(&["too many SQL variables", "tree is too large", "integer overflow"]) => {
+        (_, CONSTRAINT_TRIGGER) => Error::Raised { code: None, message: message.to_owned() },
+        (_, CONSTRAINT_NOTNULL) if shape.is_some_and(|shape| lacks_column(shape, message)) => {
+            missing(message)
+        }
+        // `MISMATCH` means a key that is not an integer.
+        (_, TOOBIG | MISMATCH | CONSTRAINT_CHECK | CONSTRAINT_NOTNULL | CONSTRAINT_DATATYPE) => {
             Error::invalid(message)
         }
-        (1, _) => raised(message)?,
-        (5 | 6, _) => Error::LockTimeout,
-        (8, _) => Error::ReadOnly,
+        (ERROR, _) if says(&["no such column", "has no column"]) => missing_column(message, shape),
+        (ERROR, _) if says(&["no such table"]) => missing_table(message),
+        (ERROR, _)
+            if says(&["too many SQL variables", "tree is too large", "integer overflow"]) =>
+        {
+            Error::invalid(message)
+        }
+        (ERROR, _) => raised(message)?,
+        (BUSY | LOCKED, _) => Error::LockTimeout,
+        (READONLY, _) => Error::ReadOnly,
         _ => return None,
     })
 }

@@ -47,8 +47,21 @@ pub(super) struct SqlitePhysical {
     original: Option<State>,
 }
 
-/// The rows of a script, and the number of changed rows after each of its statements.
-pub(super) type Results = (Vec<SqliteRow>, Vec<u64>);
+/// The options of [`SqlitePhysical::execute`].
+#[derive(Clone, Copy)]
+pub(super) struct Execution {
+    /// The number of statements in the text.
+    pub(super) statements: usize,
+    pub(super) may_stay_prepared: bool,
+    /// Whether the rows are wanted.
+    pub(super) fetch: bool,
+}
+
+pub(super) struct Results {
+    pub(super) rows: Vec<SqliteRow>,
+    /// The number of changed rows that SQLite reports after each statement.
+    pub(super) changed: Vec<u64>,
+}
 
 impl SqlitePhysical {
     pub(super) async fn new(
@@ -103,20 +116,27 @@ impl SqlitePhysical {
     /// rely on it.
     pub(super) async fn keep_state(&mut self) {
         for undo in self.take_undo().await.unwrap_or_default() {
-            let other = if undo.starts_with("DETACH") { "ATTACH" } else { "CREATE TEMP" };
-            warn_of_session(undo.split_once(" = ").map_or(other, |(pragma, _)| pragma));
+            let subject = match undo.split_once(" = ") {
+                Some((pragma, _)) => pragma,
+                None if undo.starts_with("DETACH") => "ATTACH",
+                None => "CREATE TEMP",
+            };
+            warn_of_session(subject);
         }
     }
 
-    /// Runs `count` statements. `keep` allows them to stay prepared.
+    /// Runs one or more statements.
     pub(super) async fn execute(
         &mut self,
         text: SqlStr,
         values: Vec<Value>,
-        (count, keep): (usize, bool),
-        fetch: bool,
+        Execution { statements, may_stay_prepared, fetch }: Execution,
     ) -> sqlx::Result<Results> {
-        let keep = if keep { self.prepared.admit(text.as_str(), values.len()) } else { Keep::No };
+        let keep = if may_stay_prepared {
+            self.prepared.admit(text.as_str(), values.len())
+        } else {
+            Keep::No
+        };
         if keep == Keep::Alone {
             self.inner().clear_cached_statements().await?;
         }
@@ -126,10 +146,11 @@ impl SqlitePhysical {
                 .into_iter()
                 .try_for_each(|(name, collation)| handle.create_collation(name, collation))?;
         }
+
         let arguments = bind(values).map_err(sqlx::Error::Encode)?;
         let query = sqlx::query_with(text, arguments).persistent(keep != Keep::No);
         let mut rows = Vec::new();
-        let mut changed = Vec::with_capacity(count);
+        let mut changed = Vec::with_capacity(statements);
         let mut results = self.inner().fetch_many(query);
         while let Some(result) = results.try_next().await? {
             match result {
@@ -139,11 +160,12 @@ impl SqlitePhysical {
             }
         }
         drop(results);
+
         // If the driver's thread panics, the results end without an error.
-        if changed.len() < count {
+        if changed.len() < statements {
             self.inner().ping().await?;
         }
-        Ok((rows, changed))
+        Ok(Results { rows, changed })
     }
 
     /// Runs statements that have neither arguments nor rows.
@@ -169,11 +191,11 @@ impl SqlitePhysical {
             .and_then(DatabaseError::code)
             .is_some_and(|code| code == "3091");
         let mut failure = classify(error, shape);
-        if self.is_in_transaction
-            && failure.damage != Damage::Connection
-            && (!self.probe().await || is_partial)
-        {
-            failure.damage = Damage::Transaction;
+        if self.is_in_transaction && failure.damage != Damage::Connection {
+            let is_still_open = self.probe().await;
+            if !is_still_open || is_partial {
+                failure.damage = Damage::Transaction;
+            }
         }
         failure
     }
@@ -198,8 +220,9 @@ fn bind(values: Vec<Value>) -> Result<SqliteArguments, BoxError> {
 impl PhysicalConnection for SqlitePhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
-            match self.execute(statement.text, statement.values, (1, true), fetch).await {
-                Ok((rows, changed)) => {
+            let execution = Execution { statements: 1, may_stay_prepared: true, fetch };
+            match self.execute(statement.text, statement.values, execution).await {
+                Ok(Results { rows, changed }) => {
                     let rows = Fetched(Box::new(rows));
                     let affected = changed.iter().sum();
                     Ok(Outcome { rows, affected, id: 0, has_star: false, writes: false })
@@ -247,15 +270,14 @@ impl PhysicalConnection for SqlitePhysical {
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             let sql = match step {
-                Step::Begin(_) if ONLY_READS.try_get().is_ok() => Some("BEGIN".to_owned()),
+                Step::Begin(_) if ONLY_READS.try_get().is_ok() => "BEGIN".to_owned(),
                 // A deferred transaction fails without waiting when it upgrades its lock.
-                Step::Begin(_) => Some("BEGIN IMMEDIATE".to_owned()),
-                Step::Commit => Some("COMMIT".to_owned()),
-                Step::Rollback => Some("ROLLBACK".to_owned()),
-                Step::WriteLatest(_) => None,
-                _ => Some(step.savepoint_sql().join("; ")),
+                Step::Begin(_) => "BEGIN IMMEDIATE".to_owned(),
+                Step::Commit => "COMMIT".to_owned(),
+                Step::Rollback => "ROLLBACK".to_owned(),
+                Step::WriteLatest(_) => return Ok(()),
+                _ => step.savepoint_sql().join("; "),
             };
-            let Some(sql) = sql else { return Ok(()) };
             if let Err(error) = self.send(sql).await {
                 if step == Step::Commit && may_have_committed(&error) {
                     let message = format!("the commit failed, and may have taken effect: {error}");

@@ -29,6 +29,8 @@ pub(super) struct State(Vec<String>);
 impl State {
     pub(super) async fn read(physical: &mut SqliteConnection) -> sqlx::Result<Self> {
         let sql: String = PRAGMAS.split(' ').map(|name| format!("PRAGMA {name};")).collect();
+
+        // The first rows have the values of `PRAGMAS`. Those of `OTHERS` are whole statements.
         let mut names = PRAGMAS.split(' ');
         let mut statements = Vec::new();
         for row in physical.fetch_all(AssertSqlSafe(sql + OTHERS)).await? {

@@ -81,13 +81,14 @@ async fn check_placement(
     let Connection::Postgres(connection) = connection else { return Ok(()) };
     let found = connection.hazards(tables, &options.prefix, options.tenant_role.is_some()).await;
     let hazards = found.map_err(|error| Error::Schema(error.to_string()))?;
-    let refusals = hazards
-        .iter()
-        .filter_map(|(problem, cure)| super::citus::refuse(options, problem, cure).err());
-    match &*refusals.collect::<Vec<_>>() {
-        [] => Ok(()),
-        refusals => Err(Error::Schema(refusals.join("\n"))),
+
+    let mut refusals = Vec::new();
+    for (problem, cure) in &hazards {
+        if let Err(refusal) = super::citus::refuse(options, problem, cure) {
+            refusals.push(refusal);
+        }
     }
+    if refusals.is_empty() { Ok(()) } else { Err(Error::Schema(refusals.join("\n"))) }
 }
 
 /// Returns the options for another database on the same server, with that database's default

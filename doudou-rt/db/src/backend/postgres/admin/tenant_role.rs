@@ -17,6 +17,7 @@ pub(super) fn settings(role: &str, id: &str) -> Settings {
     vec![(policies::SETTING.to_owned(), id.to_owned()), ("role".to_owned(), role.to_owned())]
 }
 
+/// Implements [`Admin::limit_role`](crate::backend::Admin::limit_role).
 pub(super) async fn limit(
     connection: &mut Connection,
     tables: &[Table],
@@ -31,17 +32,16 @@ pub(super) async fn limit(
              `GRANT {name} TO` the login"
         ))
     })?;
-    let mut left = Vec::new();
+
+    let mut pending = Vec::new();
     // Skip partitions, because a table's row-level security policy doesn't apply to direct access
     // to its partitions.
     for table in tables.iter().filter(|table| table.partition_of.is_none()) {
-        let rows = connection
-            .query(DOING, &policies::missing_statements(table, role))
-            .await
-            .map_err(failed)?;
+        let query = policies::missing_statements(table, role);
+        let rows = connection.query(DOING, &query).await.map_err(failed)?;
         let statements: Vec<_> = rows.into_iter().flatten().flatten().collect();
         if !applies {
-            left.extend(statements);
+            pending.extend(statements);
         } else if !statements.is_empty() {
             connection.query(DOING, &policies::script(&statements)).await.map_err(|error| {
                 Error::Schema(format!("{error}; the statements are:\n{};", statements.join(";\n")))
@@ -49,21 +49,18 @@ pub(super) async fn limit(
             doudou_text::log!(target: TARGET, INFO, "{}", statements.join("; "));
         }
     }
-    if !left.is_empty() {
+    if !pending.is_empty() {
         return Err(Error::Schema(format!(
             "DB_TENANT_ROLE needs these statements; run them as the owner of the tables:\n{};",
-            left.join(";\n")
+            pending.join(";\n")
         )));
     }
-    for table in
-        tables.iter().filter(|table| table.partition_of.is_none() && table.tenant().is_some())
-    {
-        if !connection
-            .query(DOING, &policies::bypass_probe(table, role))
-            .await
-            .map_err(failed)?
-            .is_empty()
-        {
+
+    let has_policy = |table: &&Table| table.partition_of.is_none() && table.tenant().is_some();
+    for table in tables.iter().filter(has_policy) {
+        let probe = policies::bypass_probe(table, role);
+        let rows = connection.query(DOING, &probe).await.map_err(failed)?;
+        if !rows.is_empty() {
             return Err(Error::Schema(format!(
                 "DB_TENANT_ROLE bypasses the row-level security policies of `{}`; use a role that owns no table, and has neither SUPERUSER nor BYPASSRLS",
                 table.name

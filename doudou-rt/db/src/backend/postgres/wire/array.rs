@@ -15,41 +15,68 @@ const MALFORMED: &str = "the server sent a malformed array";
 /// JSON array, or doesn't fit the element type.
 pub(super) fn encode(text: &str, element: &Type, out: &mut Vec<u8>) -> Option<()> {
     let wire = Wire::of(element)?;
-    let holds_documents = matches!(wire, Wire::Json | Wire::Jsonb);
     let mut items: Vec<Json> = serde_json::from_str(text).ok()?;
+
+    // Each level of nested arrays is a dimension, unless the elements are JSON themselves.
     let mut lengths = vec![items.len()];
-    while let Some(length) = items.first().and_then(Json::as_array).map(Vec::len)
-        && !holds_documents
+    while !is_json(wire)
+        && let Some(length) = items.first().and_then(Json::as_array).map(Vec::len)
     {
-        let row = |item| match item {
-            Json::Array(row) if row.len() == length && length > 0 => Some(row),
-            _ => None,
-        };
-        items = items.into_iter().map(row).collect::<Option<Vec<_>>>()?.concat();
+        items = flatten(items, length)?;
         lengths.push(length);
     }
-    let word = |number: usize| i32::try_from(number).ok().map(i32::to_be_bytes);
-    out.extend([word(lengths.len())?, word(0)?, element.oid.to_be_bytes()].as_flattened());
+
+    let dimensions = word(lengths.len())?;
+    let has_nulls = word(0)?;
+    out.extend([dimensions, has_nulls, element.oid.to_be_bytes()].as_flattened());
+    let lower_bound = word(1)?;
     for length in lengths {
-        out.extend([word(length)?, word(1)?].as_flattened());
+        out.extend([word(length)?, lower_bound].as_flattened());
     }
     for item in items {
-        let start = out.len();
-        out.extend((-1_i32).to_be_bytes());
-        match item {
-            Json::Null => continue,
-            _ if holds_documents => encode::text(&item.to_string(), wire, out),
-            Json::Bool(flag) => encode::integer(flag.into(), wire, out),
-            Json::Number(number) => match number.as_i64() {
-                Some(number) => encode::integer(number, wire, out),
-                None => encode::text(&number.to_string(), wire, out),
-            },
-            Json::String(text) => encode::text(&text, wire, out),
-            Json::Array(_) | Json::Object(_) => None,
-        }?;
-        let length = word(out.len() - start - 4)?;
-        out[start..start + 4].copy_from_slice(&length);
+        encode_element(item, wire, out)?;
     }
+    Some(())
+}
+
+fn is_json(wire: Wire<'_>) -> bool {
+    matches!(wire, Wire::Json | Wire::Jsonb)
+}
+
+/// Encodes a number as the four bytes of an `i32`, if it fits.
+fn word(number: usize) -> Option<[u8; 4]> {
+    i32::try_from(number).ok().map(i32::to_be_bytes)
+}
+
+/// Joins rows into one list. Returns `None` unless each is a non-empty array with this length.
+fn flatten(rows: Vec<Json>, length: usize) -> Option<Vec<Json>> {
+    let mut items = Vec::new();
+    for row in rows {
+        match row {
+            Json::Array(row) if row.len() == length && length > 0 => items.extend(row),
+            _ => return None,
+        }
+    }
+    Some(items)
+}
+
+/// Appends one element, prefixed with its length, which is -1 for `NULL`.
+fn encode_element(item: Json, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> {
+    let start = out.len();
+    out.extend((-1_i32).to_be_bytes());
+    match item {
+        Json::Null => return Some(()),
+        _ if is_json(wire) => encode::text(&item.to_string(), wire, out),
+        Json::Bool(flag) => encode::integer(flag.into(), wire, out),
+        Json::Number(number) => match number.as_i64() {
+            Some(number) => encode::integer(number, wire, out),
+            None => encode::text(&number.to_string(), wire, out),
+        },
+        Json::String(text) => encode::text(&text, wire, out),
+        Json::Array(_) | Json::Object(_) => None,
+    }?;
+    let length = word(out.len() - start - 4)?;
+    out[start..start + 4].copy_from_slice(&length);
     Some(())
 }
 
@@ -58,6 +85,8 @@ pub(super) fn decode(mut bytes: &[u8], element: &Type) -> Result<String, &'stati
     let [dimensions, _, _] = words(&mut bytes)?;
     let lengths = (0..dimensions).map(|_| words(&mut bytes).map(|[length, _]| length));
     let lengths = lengths.collect::<Result<Vec<_>, _>>()?;
+
+    // An empty array has no dimensions.
     let mut text = String::new();
     write_rows(&mut bytes, if lengths.is_empty() { &[0] } else { &lengths }, wire, &mut text)?;
     Ok(text)
@@ -68,6 +97,8 @@ fn words<const N: usize>(bytes: &mut &[u8]) -> Result<[i32; N], &'static str> {
     Ok(std::array::from_fn(|at| i32::from_be_bytes(words[at])))
 }
 
+/// Appends the JSON of an array with these lengths of its dimensions. Without any, that is a single
+/// element.
 fn write_rows(
     bytes: &mut &[u8],
     lengths: &[i32],
@@ -84,7 +115,9 @@ fn write_rows(
     };
     text.push('[');
     for at in 0..*length {
-        text.extend((at > 0).then_some(','));
+        if at > 0 {
+            text.push(',');
+        }
         write_rows(bytes, inner, wire, text)?;
     }
     text.push(']');

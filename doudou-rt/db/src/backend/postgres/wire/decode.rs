@@ -36,9 +36,11 @@ pub(in super::super) fn decode<'a>(
         Wire::Float4 => Content::Float(f32::from_be_bytes(exactly(bytes)?).into()),
         Wire::Float8 => Content::Float(f64::from_be_bytes(exactly(bytes)?)),
         Wire::Text | Wire::Json | Wire::Bytea => Content::Bytes(bytes),
-        Wire::Padded => Content::Bytes(
-            &bytes[..bytes.iter().rposition(|byte| *byte != b' ').map_or(0, |at| at + 1)],
-        ),
+        Wire::Padded => {
+            let length = bytes.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
+            Content::Bytes(&bytes[..length])
+        }
+        // The first byte is the version of the format.
         Wire::Jsonb => Content::Bytes(bytes.strip_prefix(&[1]).ok_or(MALFORMED)?),
         Wire::Uuid => Content::Uuid(bytes.try_into().map_err(|_| MALFORMED)?),
         Wire::Date => {

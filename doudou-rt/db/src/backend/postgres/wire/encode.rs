@@ -34,10 +34,14 @@ fn argument(value: &Value, wire: Option<Wire<'_>>, out: &mut Vec<u8>) -> Option<
         Value::BigInt(Some(number)) => integer(*number, wire?, out),
         Value::BigUnsigned(Some(number)) => integer(i64::try_from(*number).ok()?, wire?, out),
         Value::Double(Some(number)) => float(*number, wire?, out),
-        Value::String(Some(own)) => text(own, wire?, out),
-        Value::Bytes(Some(bytes)) => {
-            matches!(wire?, Wire::Bytea | Wire::Text).then(|| out.extend_from_slice(bytes))
-        }
+        Value::String(Some(string)) => text(string, wire?, out),
+        Value::Bytes(Some(bytes)) => match wire? {
+            Wire::Bytea | Wire::Text => {
+                out.extend_from_slice(bytes);
+                Some(())
+            }
+            _ => None,
+        },
         _ => return Some(()),
     }?;
     let length = i32::try_from(out.len() - start).ok()?;
@@ -124,9 +128,15 @@ fn with_offset(text: &str) -> Option<(NaiveDateTime, TimeDelta)> {
 /// Parses a duration of the form `[-]h:mm:ss.ffffff` into microseconds.
 fn microseconds(text: &str) -> Option<i64> {
     let unsigned = text.strip_prefix('-').unwrap_or(text);
-    let (hours, rest) = unsigned.split_once(':').filter(|(_, rest)| rest.len() == 12)?;
-    let rest = NaiveTime::parse_from_str(&format!("00:{rest}"), "%T%.6f").ok()? - NaiveTime::MIN;
-    let micros = (i64::from(hours.parse::<u32>().ok()?).checked_mul(3_600_000_000)?)
-        .checked_add(rest.num_microseconds()?)?;
+    let (hours, rest) = unsigned.split_once(':')?;
+    if rest.len() != "mm:ss.ffffff".len() {
+        return None;
+    }
+
+    // The hours are parsed apart, because a duration can have more than 23.
+    let within_hour =
+        NaiveTime::parse_from_str(&format!("00:{rest}"), "%T%.6f").ok()? - NaiveTime::MIN;
+    let hours = i64::from(hours.parse::<u32>().ok()?);
+    let micros = hours.checked_mul(3_600_000_000)?.checked_add(within_hour.num_microseconds()?)?;
     Some(if text.starts_with('-') { -micros } else { micros })
 }

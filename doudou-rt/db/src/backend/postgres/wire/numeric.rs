@@ -17,17 +17,28 @@ pub(super) fn encode(text: &str, out: &mut Vec<u8>) -> Option<()> {
     if whole.is_empty() || !all().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let before = whole.len().div_ceil(4);
-    let after = fraction.len().div_ceil(4);
-    let count = i16::try_from(before + after).ok()?;
+
+    // A group of four decimal digits is one digit in base 10,000.
+    let whole_groups = whole.len().div_ceil(4);
+    let fraction_groups = fraction.len().div_ceil(4);
+    let count = i16::try_from(whole_groups + fraction_groups).ok()?;
+    let weight = i16::try_from(whole_groups).ok()? - 1;
+    let sign = if text.starts_with('-') { NEGATIVE } else { 0 };
     out.extend(count.to_be_bytes());
-    out.extend((i16::try_from(before).ok()? - 1).to_be_bytes());
-    out.extend(if text.starts_with('-') { NEGATIVE } else { 0 }.to_be_bytes());
-    out.extend(i16::try_from(fraction.len()).ok()?.to_be_bytes());
-    let mut padded = std::iter::repeat_n(b'0', before * 4 - whole.len()).chain(all());
+    out.extend(weight.to_be_bytes());
+    out.extend(sign.to_be_bytes());
+    let scale = i16::try_from(fraction.len()).ok()?;
+    out.extend(scale.to_be_bytes());
+
+    // Zeros fill the start of the first group, and the end of the last.
+    let mut padded = std::iter::repeat_n(b'0', whole_groups * 4 - whole.len()).chain(all());
     for _ in 0..count {
-        let mut next = || u16::from(padded.next().map_or(0, |digit| digit - b'0'));
-        out.extend((0..4).fold(0, |group, _| group * 10 + next()).to_be_bytes());
+        let mut group: u16 = 0;
+        for _ in 0..4 {
+            let digit = padded.next().unwrap_or(b'0') - b'0';
+            group = group * 10 + u16::from(digit);
+        }
+        out.extend(group.to_be_bytes());
     }
     Some(())
 }
@@ -43,17 +54,23 @@ pub(super) fn decode(bytes: &[u8]) -> Option<String> {
         0xF000 => return Some("-Infinity".into()),
         _ => return Some("NaN".into()),
     });
+
+    // The server omits the zero digits at both ends.
     let digit = |power: i32| {
         let found = usize::try_from(weight - power).ok().and_then(|at| digits.get(at));
         found.map_or(0, |digit| u16::from_be_bytes(*digit))
     };
     write!(text, "{}", digit(weight.max(0))).ok()?;
-    (0..weight).rev().try_for_each(|power| write!(text, "{:04}", digit(power))).ok()?;
+    for power in (0..weight).rev() {
+        write!(text, "{:04}", digit(power)).ok()?;
+    }
+
     if scale > 0 {
         text.push('.');
         let length = text.len() + usize::from(scale);
-        let mut places = 1..=i32::from(scale.div_ceil(4));
-        places.try_for_each(|place| write!(text, "{:04}", digit(-place))).ok()?;
+        for place in 1..=i32::from(scale.div_ceil(4)) {
+            write!(text, "{:04}", digit(-place)).ok()?;
+        }
         text.truncate(length);
     }
     Some(text)

@@ -24,18 +24,28 @@ impl<T: Table> Joined for Option<T> {
     type Next<V: Field, R> = Option<R>;
 }
 
+/// The table whose column a join follows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Start {
+    QueryTable,
+    LastJoin,
+}
+
 impl<T, Row> Query<T, Row> {
+    /// Adds a join with the row that `column` refers to.
     fn joining<S: Table, V: Field, R: Table, New>(
         self,
         column: Column<S, V, R>,
-        continues: bool,
+        start: Start,
     ) -> Query<T, New> {
+        let continues = start == Start::LastJoin;
         let with_deleted = self.0.rows.with_deleted;
         self.reshape(|projection| {
             let mut joins = match projection {
                 Projection::Joined(joins) => joins,
                 _ => Vec::new(),
             };
+            // After an outer join, an inner one would drop the rows that the outer one has kept.
             let outer = V::NULLABLE || continues && joins.last().is_some_and(|last| last.outer);
             if !outer && !with_deleted {
                 column.warn_of_omission();
@@ -52,7 +62,7 @@ impl<T: Table> Query<T> {
     /// A nullable column yields an `Option`. A soft-deleted target counts as missing: it is `None`
     /// for a nullable column, and omits the pair otherwise. [`Column::or_none`] keeps it.
     pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
-        self.joining(column, false)
+        self.joining(column, Start::QueryTable)
     }
 }
 
@@ -64,7 +74,7 @@ macro_rules! further_joins {
                 self,
                 column: Column<T, V, R>,
             ) -> Query<T, (T, $($earlier,)* $last, V::Map<R>)> {
-                self.joining(column, false)
+                self.joining(column, Start::QueryTable)
             }
 
             /// Adds the row that a column of the last joined row refers to.
@@ -72,7 +82,7 @@ macro_rules! further_joins {
                 self,
                 column: Column<$last::Table, V, R>,
             ) -> Query<T, (T, $($earlier,)* $last, $last::Next<V, R>)> {
-                self.joining(column, true)
+                self.joining(column, Start::LastJoin)
             }
         }
     )*};

@@ -123,16 +123,19 @@ impl<T> Sortable<T> {
     /// # Errors
     /// [`Error::Invalid`] for an unknown name. The message lists the allowed ones.
     pub fn read(&self, text: &str) -> Result<Vec<Order<T>>> {
-        let read = |part: &str| {
-            let name = part.strip_prefix(['-', '+']).unwrap_or(part);
-            let Some((_, order)) = self.0.iter().find(|(known, _)| *known == name) else {
-                let known = self.0.iter().map(|(known, _)| *known).collect::<Vec<_>>().join(", ");
-                return Err(Error::invalid(format!(
-                    "cannot sort by `{name:.64}`; use one of: {known}"
-                )));
-            };
-            Ok(if part.starts_with('-') { order.reverse() } else { *order })
+        let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
+        parts.map(|part| self.read_one(part)).collect()
+    }
+
+    /// Parses one name, which may have a sign.
+    fn read_one(&self, part: &str) -> Result<Order<T>> {
+        let name = part.strip_prefix(['-', '+']).unwrap_or(part);
+        let Some((_, order)) = self.0.iter().find(|(known, _)| *known == name) else {
+            let known = self.0.iter().map(|(known, _)| *known).collect::<Vec<_>>().join(", ");
+            return Err(Error::invalid(format!(
+                "cannot sort by `{name:.64}`; use one of: {known}"
+            )));
         };
-        text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(read).collect()
+        Ok(if part.starts_with('-') { order.reverse() } else { *order })
     }
 }

@@ -84,6 +84,7 @@ impl Scope<'_> {
         }
     }
 
+    /// Returns the value of a formula as an operand of arithmetic.
     fn number(&self, formula: &Formula) -> Result<Scaled> {
         let ty = Type::of(formula.field.kind);
         if ![Type::INTEGER, Type::DOUBLE, Type::Numeric].contains(&ty) {
@@ -91,30 +92,9 @@ impl Scope<'_> {
                 "arithmetic needs integers, floats or decimals; use `sql` for other types";
             return Err(Error::Unsupported(message.into()));
         }
-        let operand = |value, column: &Column, form: &Form| {
-            let value = self.dialect.widen(value, &ty);
-            match ty {
-                Type::Numeric => self.dialect.scaled(value, column, form),
-                _ => Ok(Scaled::plain(value)),
-            }
-        };
-        let of_column = |scope: &Self, at| {
-            scope.check_fit(at)?;
-            operand(scope.view(at), &scope.layout.columns[at], &scope.layout.forms[at])
-        };
         match &*formula.source {
-            Computation::Term(Term { column, function: None }) => of_column(self, *column),
-            Computation::Value(value) => {
-                let scale = if let Bound::Decimal(text) = value { decimal::scale(text) } else { 0 };
-                let scale = u8::try_from(scale).ok().filter(|scale| *scale <= 30);
-                let scale = scale.ok_or_else(|| invalid(None, "it has over 30 decimal places"))?;
-                let column = result_column(formula, scale);
-                let value = coerce(value.clone(), Some(&column.ty), Purpose::Store)
-                    .and_then(|value| self.dialect.encode(value, Some(&column.ty), Purpose::Store))
-                    .map_err(|reason| invalid(None, &reason))?;
-                let value = self.dialect.operand(value, &column.ty);
-                operand(value, &column, &Form::plain(column.ty.clone()))
-            }
+            Computation::Term(Term { column, function: None }) => self.column_number(*column, &ty),
+            Computation::Value(value) => self.bound_number(formula, value, &ty),
             Computation::Converted(integer) if ty == Type::INTEGER => self.number(integer),
             Computation::Converted(integer) => {
                 Ok(Scaled::plain(self.dialect.widen(self.number(integer)?.value, &ty)))
@@ -122,7 +102,40 @@ impl Scope<'_> {
             Computation::Arithmetic(left, operator, right) => {
                 self.combine(self.number(left)?, *operator, self.number(right)?, &ty)
             }
-            _ => self.appending(formula).and_then(|(scope, term)| of_column(&scope, term.column)),
+            _ => {
+                let (scope, term) = self.appending(formula)?;
+                scope.column_number(term.column, &ty)
+            }
+        }
+    }
+
+    /// Returns a column as an operand of arithmetic in the type `ty`.
+    fn column_number(&self, at: usize, ty: &Type) -> Result<Scaled> {
+        self.check_fit(at)?;
+        self.widened(self.view(at), ty, &self.layout.columns[at], &self.layout.forms[at])
+    }
+
+    /// Returns the `value` that a formula consists of as an operand of arithmetic in the type `ty`.
+    fn bound_number(&self, formula: &Formula, value: &Bound, ty: &Type) -> Result<Scaled> {
+        let places = if let Bound::Decimal(text) = value { decimal::scale(text) } else { 0 };
+        let Ok(scale @ 0..=30) = u8::try_from(places) else {
+            return Err(invalid(None, "it has over 30 decimal places"));
+        };
+
+        let column = result_column(formula, scale);
+        let value = coerce(value.clone(), Some(&column.ty), Purpose::Store)
+            .and_then(|value| self.dialect.encode(value, Some(&column.ty), Purpose::Store))
+            .map_err(|reason| invalid(None, &reason))?;
+        let value = self.dialect.operand(value, &column.ty);
+        self.widened(value, ty, &column, &Form::plain(column.ty.clone()))
+    }
+
+    /// Converts a value of a column to the widest type of the kind `ty`.
+    fn widened(&self, value: Expr, ty: &Type, column: &Column, form: &Form) -> Result<Scaled> {
+        let value = self.dialect.widen(value, ty);
+        match ty {
+            Type::Numeric => self.dialect.scaled(value, column, form),
+            _ => Ok(Scaled::plain(value)),
         }
     }
 
@@ -138,13 +151,9 @@ impl Scope<'_> {
             Div => {
                 let sign =
                     if *ty == Type::INTEGER { self.builder.can.integer_division } else { "/" };
-                (
-                    Expr::cust_with_exprs(
-                        format!("? {sign} nullif(?, 0)"),
-                        [left.value, right.value],
-                    ),
-                    0,
-                )
+                // A division by zero is `NULL`.
+                let template = format!("? {sign} nullif(?, 0)");
+                (Expr::cust_with_exprs(template, [left.value, right.value]), 0)
             }
             Mul => (left.value.mul(right.value), left.scale.saturating_add(right.scale)),
             _ => {
@@ -156,6 +165,7 @@ impl Scope<'_> {
     }
 }
 
+/// Describes the result of a formula as a column. A decimal has `scale` decimal places.
 fn result_column(formula: &Formula, scale: u8) -> Column {
     let ty = match Type::of(formula.field.kind) {
         Type::Numeric => Type::Decimal { precision: 65, scale },

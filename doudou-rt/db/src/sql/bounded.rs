@@ -3,7 +3,7 @@
 use doudou_model::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
-use super::tree::{Node, Projection, Right, Select, Sort, Term};
+use super::tree::{Node, Projection, Right, Select, Term};
 use crate::value::Bound;
 
 /// The largest bounded page. A cursor's page of 100 rows reads one more.
@@ -54,46 +54,66 @@ impl Select {
         })
     }
 
-    /// Returns the number of leading columns of an index that must each equal a value.
-    fn fixed_columns(&self, index: &Index, tenant: Option<usize>) -> usize {
-        let is_fixed = |column: &usize| {
-            let is_other = |own, operator, _: &Bound| (own, operator) != (*column, BinOper::Equal);
-            tenant == Some(*column) || !self.rows.node.only_compares(&is_other)
-        };
-        let columns = index.columns().filter_map(|name| self.rows.shape.position(name));
-        columns.take_while(is_fixed).count()
+    /// Returns the positions of an index's columns in the table.
+    fn positions(&self, index: &Index) -> impl Iterator<Item = usize> {
+        index.columns().filter_map(|name| self.rows.shape.position(name))
     }
 
+    /// Returns whether the condition compares a column with a value by `=`. The query must be
+    /// [simple](Self::is_simple).
+    fn has_equality_on(&self, column: usize) -> bool {
+        let is_other_test =
+            |tested, operator, _: &Bound| tested != column || operator != BinOper::Equal;
+        !self.rows.node.only_compares(&is_other_test)
+    }
+
+    /// Returns the number of leading columns of an index that must each equal a value.
+    fn fixed_columns(&self, index: &Index, tenant: Option<usize>) -> usize {
+        let is_fixed = |column: &usize| tenant == Some(*column) || self.has_equality_on(*column);
+        self.positions(index).take_while(is_fixed).count()
+    }
+
+    /// Returns whether an index is unique, and each of its columns must equal a value.
     fn fixes_key(&self, index: &Index, tenant: Option<usize>) -> bool {
         index.kind <= IndexKind::Unique && self.fixed_columns(index, tenant) == index.parts.len()
     }
 
+    /// Returns whether it reads a short run of adjacent entries of an index.
     fn is_page_of(&self, index: &Index, tenant: Option<usize>) -> bool {
-        let shape = self.rows.shape;
-        let node = &self.rows.node;
-        let columns = || index.columns().filter_map(|name| shape.position(name));
+        let Some(first_sort) = self.sorts.first() else { return false };
+        let is_short =
+            self.limit.is_some_and(|limit| limit.saturating_add(self.offset) <= MAX_ROWS);
+        let is_btree = index.kind <= IndexKind::Plain
+            && index.method.as_ref().is_none_or(|method| method.eq_ignore_ascii_case("btree"));
+        let skips_deleted = self.rows.shape.deleted.is_some() && !self.rows.with_deleted;
+        if !is_short || !is_btree || skips_deleted {
+            return false;
+        }
+
         let fixed = self.fixed_columns(index, tenant);
-        let Some(first) = self.sorts.first() else { return false };
-        let mut rest = columns().zip(&index.parts).skip(fixed);
-        let is_next = |sort: &Sort| {
-            rest.next().is_some_and(|(column, part)| {
-                sort.term == Term::column(column)
-                    && !self.is_nullable(column)
-                    && (sort.descending == part.descending)
-                        == (first.descending == index.parts[fixed].descending)
-            })
-        };
+        let is_in_prefix =
+            |column: usize| self.positions(index).take(fixed).any(|indexed| indexed == column);
         // Any other condition could skip any number of rows.
-        let is_in_prefix = |column| columns().take(fixed).any(|own| own == column);
         let narrows = |column, operator, _: &Bound| {
-            operator != BinOper::NotEqual && (column == first.term.column || is_in_prefix(column))
+            operator != BinOper::NotEqual
+                && (column == first_sort.term.column || is_in_prefix(column))
         };
-        self.limit.is_some_and(|limit| limit.saturating_add(self.offset) <= MAX_ROWS)
-            && index.kind <= IndexKind::default()
-            && index.method.as_ref().is_none_or(|method| method.eq_ignore_ascii_case("btree"))
-            && self.sorts.iter().all(is_next)
-            && node.only_compares(&narrows)
+        self.is_in_order_of(index, fixed)
+            && self.rows.node.only_compares(&narrows)
             && tenant.is_none_or(is_in_prefix)
-            && (shape.deleted.is_none() || self.rows.with_deleted)
+    }
+
+    /// Returns whether the sort keys are the columns of an index that follow its first `fixed`.
+    fn is_in_order_of(&self, index: &Index, fixed: usize) -> bool {
+        let mut parts = self.positions(index).zip(&index.parts).skip(fixed);
+        self.sorts.iter().all(|sort| {
+            let Some((column, part)) = parts.next() else { return false };
+            // An index can be read backwards, but only in all of its columns at once.
+            let reads_forwards = self.sorts[0].descending == index.parts[fixed].descending;
+            let has_same_direction = sort.descending == part.descending;
+            sort.term == Term::column(column)
+                && !self.is_nullable(column)
+                && has_same_direction == reads_forwards
+        })
     }
 }

@@ -15,6 +15,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::cache::Texts;
 use super::dialect::{Capabilities, Conversion, Dialect, Form};
+use super::select::Window;
 use super::shortcut::Shortcut;
 use super::tenant::{Settings, TenantTables, View};
 use crate::error::{Index, Result};
@@ -230,7 +231,7 @@ impl Writer<'_> {
         self.text(text.trim_start_matches("SELECT "))
     }
 
-    pub(super) fn window(mut self, [limit, offset]: [Option<u64>; 2]) -> Self {
+    pub(super) fn window(mut self, Window { limit, offset }: Window) -> Self {
         if let Some(limit) = limit {
             self.dialect.write_window(limit, offset, &mut self.sql);
         }
@@ -239,16 +240,8 @@ impl Writer<'_> {
 
     /// Makes an insert or update return the whole row.
     pub(super) fn returning(self, layout: &Layout) -> Self {
-        let read = |(column, form): (&Column, &Form)| {
-            let value = form.read.unwrap_or("?").replace('?', &self.dialect.quote(&column.name));
-            match self.dialect.conversion(column) {
-                Some(Conversion { template, alias }) => {
-                    format!("{} AS {}", template.replace('?', &value), self.dialect.quote(&alias))
-                }
-                None => value,
-            }
-        };
-        let values: Vec<_> = layout.columns.iter().zip(&layout.forms).map(read).collect();
+        let columns = layout.columns.iter().zip(&layout.forms);
+        let values: Vec<_> = columns.map(|(column, form)| self.returned(column, form)).collect();
         if layout.shape.table().distributes_tenants
             && self.dialect.is_distributed()
             && layout.forms.iter().any(|form| form.read.is_some())
@@ -259,6 +252,17 @@ impl Writer<'_> {
             return Self { outer: Some(values.join(", ")), ..self }.text(&clause);
         }
         self.text(" RETURNING ").text(&values.join(", "))
+    }
+
+    /// Returns the item of a `RETURNING` clause that reads a column.
+    fn returned(&self, column: &Column, form: &Form) -> String {
+        let value = form.read.unwrap_or("?").replace('?', &self.dialect.quote(&column.name));
+        match self.dialect.conversion(column) {
+            Some(Conversion { template, alias }) => {
+                format!("{} AS {}", template.replace('?', &value), self.dialect.quote(&alias))
+            }
+            None => value,
+        }
     }
 
     pub(super) fn finish(self, shape: &'static Shape) -> Statement {

@@ -12,7 +12,7 @@ use sqlx::SqlStr;
 use super::builder::{Builder, Statement};
 use super::dialect::Equality;
 use super::scope::Scope;
-use super::select::window;
+use super::select::{Window, window};
 use super::tree::{Fold, Node, Owners, Projection, Relation, Right, Rows, Select, Term};
 use super::write::InsertMode;
 use crate::error::Result;
@@ -409,7 +409,7 @@ impl Outline {
 
     /// Adds the values of `LIMIT` and `OFFSET`. A limit that is written in the text goes in the key.
     fn add_window(&mut self, scope: &Scope<'_>, select: &Select) -> Option<()> {
-        let [limit, offset] = window(select);
+        let Window { limit, offset } = window(select);
         if let Some(limit) = limit {
             if scope.dialect.capabilities().binds_limit {
                 self.values.push(Value::from(limit));

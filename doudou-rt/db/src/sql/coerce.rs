@@ -22,10 +22,6 @@ pub(crate) enum Purpose {
 /// Converts a value to `ty`, or only checks it if the type is unknown. The error is a reason.
 pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Bound, String> {
     use Bound::{Bytes, Date, DateTime, Float, Integer, Text, Time, Timestamp, Uuid};
-    let cut = |micros: i64, digits: u8| match purpose {
-        Purpose::Store => micros % 10_i64.pow(6_u32.saturating_sub(digits.into())),
-        Purpose::Compare => 0,
-    };
     let year = match &value {
         Date(date) => date.year(),
         DateTime(time) | Timestamp(time) => time.year(),
@@ -45,22 +41,8 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         | (value @ Integer(0 | 1), Some(Type::Bool))
         | (value @ (Uuid(_) | Text(_)), Some(Type::Uuid))
         | (value @ Text(_), Some(Type::Date | Type::DateTime { .. })) => value,
-        (value, Some(Type::Integer { .. })) => {
-            let text = number_text(value)?;
-            let whole = decimal::rescale(&text, 0).ok_or("it is not a number")?;
-            match whole.parse::<i128>() {
-                Ok(whole) if purpose == Purpose::Store || decimal::scale(&text) == 0 => {
-                    Integer(whole)
-                }
-                _ => Bound::Decimal(text),
-            }
-        }
-        (value, Some(Type::Decimal { scale, .. })) => {
-            let text = number_text(value)?;
-            let own = if purpose == Purpose::Compare { decimal::scale(&text) } else { 0 };
-            let exact = decimal::rescale(&text, own.max((*scale).into()));
-            Bound::Decimal(exact.ok_or("it is not a decimal number")?)
-        }
+        (value, Some(Type::Integer { .. })) => to_integer(value, purpose)?,
+        (value, Some(Type::Decimal { scale, .. })) => to_decimal(value, *scale, purpose)?,
         (value, Some(Type::Numeric)) => {
             let text = number_text(value)?;
             let scale = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
@@ -80,10 +62,10 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         (DateTime(time) | Timestamp(time), Some(Type::Date)) => DateTime(time),
         // Cutting here gives one result everywhere: some servers would round.
         (DateTime(time) | Timestamp(time), Some(Type::DateTime { digits, .. })) => {
-            let nanos = (micros(time) - cut(micros(time), *digits)) * 1000;
+            let nanos = truncate_micros(micros(time), *digits, purpose) * 1000;
             DateTime(time.with_nanosecond(nanos as u32).unwrap_or(time))
         }
-        (Time(micros), Some(Type::Time(digits))) => Time(micros - cut(micros, *digits)),
+        (Time(micros), Some(Type::Time(digits))) => Time(truncate_micros(micros, *digits, purpose)),
         // A field reads a time as its microseconds.
         (Integer(number), Some(Type::Time(_))) => {
             return coerce(Time(number.try_into().map_err(|_| MISFIT)?), ty, purpose);
@@ -102,6 +84,7 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         (value @ (Date(_) | DateTime(_) | Timestamp(_)), _)
         | (value @ Bytes(_), Some(Type::Binary { .. })) => value,
         (Uuid(uuid), Some(Type::Binary { .. })) => Bytes(uuid.as_bytes().into()),
+        // A UUID with hyphens has 36 characters.
         (Uuid(uuid), Some(Type::Text { length: Some(..36), .. })) => {
             Text(uuid.simple().to_string())
         }
@@ -115,6 +98,37 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             if matches!(ty, Type::Binary { .. }) { Bytes(text.into()) } else { Text(text) }
         }
     })
+}
+
+/// Converts a value for an integer column. A fraction is rounded only if it is stored. Otherwise it
+/// stays a decimal, and so does a number that exceeds `i128`.
+fn to_integer(value: Bound, purpose: Purpose) -> Result<Bound, String> {
+    let text = number_text(value)?;
+    let rounded = decimal::rescale(&text, 0).ok_or("it is not a number")?;
+    Ok(match rounded.parse::<i128>() {
+        Ok(number) if purpose == Purpose::Store || decimal::scale(&text) == 0 => {
+            Bound::Integer(number)
+        }
+        _ => Bound::Decimal(text),
+    })
+}
+
+/// Converts a value for a decimal column. A compared value keeps its further decimal places.
+fn to_decimal(value: Bound, column_scale: u8, purpose: Purpose) -> Result<Bound, String> {
+    let text = number_text(value)?;
+    let scale = match purpose {
+        Purpose::Store => usize::from(column_scale),
+        Purpose::Compare => decimal::scale(&text).max(usize::from(column_scale)),
+    };
+    Ok(Bound::Decimal(decimal::rescale(&text, scale).ok_or("it is not a decimal number")?))
+}
+
+/// Truncates microseconds to a column's fractional `digits`, if they are stored.
+fn truncate_micros(micros: i64, digits: u8, purpose: Purpose) -> i64 {
+    match purpose {
+        Purpose::Store => micros - micros % 10_i64.pow(6_u32.saturating_sub(digits.into())),
+        Purpose::Compare => micros,
+    }
 }
 
 /// Fails unless a column of this type can hold a point in time.

@@ -23,6 +23,14 @@ pub(super) fn balanced(operator: BinOper, mut parts: Vec<Expr>) -> Expr {
     joined.unwrap_or(Expr::Constant(false.into()))
 }
 
+/// Joins two optional conditions with `AND`.
+pub(super) fn both(left: Option<Expr>, right: Option<Expr>) -> Option<Expr> {
+    match (left, right) {
+        (Some(left), Some(right)) => Some(left.and(right)),
+        (left, right) => left.or(right),
+    }
+}
+
 impl Scope<'_> {
     fn right(&self, left: Term, right: &Right) -> Result<Expr> {
         match right {
@@ -39,15 +47,16 @@ impl Scope<'_> {
 
     /// Whether a value equals no integer of 64 bits, and would mislead the index of an integer column.
     fn is_no_integer(&self, left: Term, right: &Right) -> bool {
-        let ty = self.compared(left).filter(|ty| **ty != Type::YEAR);
+        let ty = self.compared(left);
         let (Right::Value(value), Some(Type::Integer { .. })) = (right, ty) else { return false };
-        self.builder.can.rounds_in_lookups
-            && match coerce(value.clone(), ty, Purpose::Compare) {
-                Ok(Bound::Integer(number)) => {
-                    !(i64::MIN.into()..=u64::MAX.into()).contains(&number)
-                }
-                other => matches!(other, Ok(Bound::Decimal(_))),
-            }
+        if ty == Some(&Type::YEAR) || !self.builder.can.rounds_in_lookups {
+            return false;
+        }
+        match coerce(value.clone(), ty, Purpose::Compare) {
+            Ok(Bound::Integer(number)) => !(i64::MIN.into()..=u64::MAX.into()).contains(&number),
+            Ok(Bound::Decimal(_)) => true,
+            _ => false,
+        }
     }
 
     /// Returns the right side of `=` or `<>`.
@@ -62,11 +71,18 @@ impl Scope<'_> {
     }
 
     pub(super) fn equality(&self, term: Term) -> Equality {
-        term.function.map_or(self.layout.forms[term.column].equality, |_| Equality::Operator)
+        match term.function {
+            None => self.layout.forms[term.column].equality,
+            Some(_) => Equality::Operator,
+        }
     }
 
+    /// Returns the members of the enum, if a term is a plain column that holds one.
     pub(super) fn members(&self, term: Term) -> Option<Vec<&str>> {
-        self.layout.columns[term.column].members().filter(|_| term.function.is_none())
+        match term.function {
+            None => self.layout.columns[term.column].members(),
+            Some(_) => None,
+        }
     }
 
     pub(super) fn compare(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
@@ -77,9 +93,14 @@ impl Scope<'_> {
             let (scope, term) = self.appending(formula)?;
             return scope.compare(left, operator, &Right::Term(term));
         }
-        if !matches!(operator, Equal | NotEqual) {
-            return self.compare_order(left, operator, right);
+        match operator {
+            Equal | NotEqual => self.compare_equality(left, operator, right),
+            _ => self.compare_order(left, operator, right),
         }
+    }
+
+    /// Implements [`Self::compare`] for `=` and `<>`.
+    fn compare_equality(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
         let equal = match (self.equality(left), right) {
             // An index serves a raw test only if that stands alone.
             (_, Right::Value(Bound::Integer(flag))) if self.is_computed_test(left) => {
@@ -87,7 +108,8 @@ impl Scope<'_> {
                 if *flag == 0 { test.not() } else { test }
             }
             (Equality::Flag, Right::Value(Bound::Integer(flag))) => {
-                let operator = if (*flag == 0) == (operator == Equal) { Equal } else { NotEqual };
+                let matches_false = if operator == Equal { *flag == 0 } else { *flag != 0 };
+                let operator = if matches_false { Equal } else { NotEqual };
                 return Ok(self.column(left.column).binary(operator, Expr::Constant(0.into())));
             }
             (Equality::AnyOf(spellings), Right::Value(value)) => {
@@ -106,45 +128,63 @@ impl Scope<'_> {
         Ok(if operator == Equal { equal } else { equal.not() })
     }
 
+    /// Whether a term is a formula whose result is a `bool`.
     fn is_computed_test(&self, term: Term) -> bool {
         term.column >= self.shape.columns().len()
             && self.layout.columns[term.column].ty == Type::Bool
     }
 
+    /// Implements [`Self::compare`] for `<`, `<=`, `>` and `>=`.
     fn compare_order(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
         self.check_order(left)?;
         Ok(match (right, self.members(left)) {
-            (Right::Term(right), own) if own == self.members(*right) => {
+            (Right::Term(right), members) if members == self.members(*right) => {
                 self.comparable(left)?.binary(operator, self.comparable(*right)?)
             }
-            // A list of members can use an index, which their positions cannot.
             (Right::Value(Bound::Text(text)), Some(members)) => {
-                let is_included = matches!(operator, GreaterThan | SmallerThanOrEqual);
-                let position = members.iter().position(|member| member == text);
-                let earlier = &members[..position.map_or(0, |at| at + usize::from(is_included))];
-                let earlier = earlier.iter().map(|member| self.argument(left, (*member).into()));
-                let earlier = earlier.collect::<Result<Vec<_>>>()?;
-                let view = self.term(left)?;
-                match (matches!(operator, GreaterThan | GreaterThanOrEqual), earlier.is_empty()) {
-                    (true, false) => view.is_not_in(earlier),
-                    (false, false) => view.is_in(earlier),
-                    // Unlike a constant, these are `NULL` for `NULL`.
-                    (true, true) => view.clone().eq(view),
-                    (false, true) => view.clone().ne(view),
-                }
+                self.compare_with_member(left, operator, text, &members)?
             }
             (_, Some(_)) => self.term(left)?.binary(operator, self.right(left, right)?),
             (_, None) => self.ordered(left)?.binary(operator, self.right(left, right)?),
         })
     }
 
+    /// Compares an enum with the member `text`, by the order of its `members`.
+    ///
+    /// The test is a list of members, which can use an index. Their positions cannot.
+    fn compare_with_member(
+        &self,
+        left: Term,
+        operator: BinOper,
+        text: &str,
+        members: &[&str],
+    ) -> Result<Expr> {
+        // The comparison divides the members into a lower and an upper part.
+        let lower_count = match members.iter().position(|member| *member == text) {
+            Some(at) if matches!(operator, GreaterThan | SmallerThanOrEqual) => at + 1,
+            Some(at) => at,
+            None => 0,
+        };
+        let lower =
+            members[..lower_count].iter().map(|member| self.argument(left, (*member).into()));
+        let lower = lower.collect::<Result<Vec<_>>>()?;
+
+        let view = self.term(left)?;
+        let matches_upper = matches!(operator, GreaterThan | GreaterThanOrEqual);
+        if lower.is_empty() {
+            // Unlike a constant, these are `NULL` for `NULL`.
+            return Ok(if matches_upper { view.clone().eq(view) } else { view.clone().ne(view) });
+        }
+        Ok(if matches_upper { view.is_not_in(lower) } else { view.is_in(lower) })
+    }
+
     /// Returns a term in a form that can be compared with one of another column.
     pub(super) fn comparable(&self, term: Term) -> Result<Expr> {
         let value = self.ordered(term)?;
-        Ok(self
-            .compared(term)
-            .into_iter()
-            .fold(value, |value, ty| self.dialect.comparable(value, ty)))
+        Ok(match self.compared(term) {
+            Some(ty) => self.dialect.comparable(value, ty),
+            None => value,
+        })
     }
 
     fn is_in(&self, term: Term, values: &[Right]) -> Result<Expr> {
@@ -170,11 +210,14 @@ impl Scope<'_> {
         cases: impl Iterator<Item = (&'n Node, Result<Expr>)>,
         other: Option<Expr>,
     ) -> Result<Expr> {
-        let mut all = CaseStatement::new();
+        let mut statement = CaseStatement::new();
         for (node, value) in cases {
-            all = all.case(self.node(node)?, value?);
+            statement = statement.case(self.node(node)?, value?);
         }
-        Ok(other.into_iter().fold(all, CaseStatement::finally).into())
+        if let Some(other) = other {
+            statement = statement.finally(other);
+        }
+        Ok(statement.into())
     }
 
     /// Returns the view of a column whose field is a JSON document or a list.
@@ -265,8 +308,8 @@ impl Scope<'_> {
                 _ if form.stored == Type::Bool => (number == 1).into(),
                 _ => number.into(),
             };
-            let own = if form.is_foreign { self.view(column) } else { self.column(column) };
-            own.eq(Expr::Constant(value))
+            let marker = if form.is_foreign { self.view(column) } else { self.column(column) };
+            marker.eq(Expr::Constant(value))
         };
         Some(match live {
             Live::Null => self.column(column).is_null(),
@@ -277,11 +320,11 @@ impl Scope<'_> {
 
     /// Returns the `WHERE` condition; `None` matches all rows.
     pub(super) fn filter(&self, rows: &Rows) -> Result<Option<Expr>> {
-        let own = match &rows.node {
+        let condition = match &rows.node {
             Node::Absent | Node::Constant(true) => None,
             node => Some(self.node(node)?),
         };
-        Ok(own.into_iter().chain(self.visible(rows.with_deleted)?).reduce(Expr::and))
+        Ok(both(condition, self.visible(rows.with_deleted)?))
     }
 }
 
@@ -322,8 +365,10 @@ pub(crate) fn like(test: &str, value: Expr, pattern: &str) -> Expr {
     let mut rewritten = String::with_capacity(pattern.len());
     let mut letters = pattern.chars();
     while let Some(first) = letters.next() {
-        let letter = if first == '\\' { letters.next().unwrap_or(first) } else { first };
-        if letter == '!' || first == '\\' && matches!(letter, '%' | '_') {
+        let is_escaped = first == '\\';
+        // A backslash at the end stands for itself.
+        let letter = if is_escaped { letters.next().unwrap_or(first) } else { first };
+        if letter == '!' || is_escaped && matches!(letter, '%' | '_') {
             rewritten.push('!');
         }
         rewritten.push(letter);

@@ -110,7 +110,7 @@ impl Builder {
         query.expr(Expr::cust_with_exprs(format!("{hint} ?"), [first])).exprs(columns);
         query.from_as(self.table_ref(shape), ROW).and_where_option(own.filter(&select.rows)?);
         for sort in &select.sorts {
-            self.add_sort(&mut query, (&own, own.sorted(sort.term, false)?), select, sort)?;
+            self.add_sort(&mut query, &own, own.sorted(sort.term, false)?, select, sort)?;
         }
         Ok(self.write_select(self.writer(), select, query).finish(shape))
     }
@@ -121,6 +121,7 @@ impl Builder {
         let mut clauses = Query::select();
         let mut own = self.scope(shape, Some(LIST.into()));
         if !self.can.nests_wide_rows {
+            // The subquery returns only keys, so the table is joined again for the other columns.
             let whole = self.scope(shape, Some(ROW.into()));
             let on = equal(whole.columns(shape.key()), own.columns(shape.key()));
             clauses.join_as(JoinType::InnerJoin, self.table_ref(shape), ROW, on);
@@ -130,7 +131,7 @@ impl Builder {
             Query::select().exprs(self.add_folds(&own, select, folds, &mut clauses)?).take();
         for (at, sort) in select.sorts.iter().enumerate() {
             let value = Expr::col((LIST, sort_name(at)));
-            self.add_sort(&mut clauses, (&own, value), select, sort)?;
+            self.add_sort(&mut clauses, &own, value, select, sort)?;
         }
         let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
         let listed = self.source(&self.listed(select, folds), Content::Listed)?;
@@ -154,12 +155,13 @@ impl Builder {
                 Fold::Parent { relation, columns: wanted, with_deleted } => {
                     let alias = format!("doudou_parent{at}");
                     let parent = self.scope(relation.target, Some(alias.clone().into()));
-                    let on = equal(
+                    let mut on = equal(
                         parent.columns(relation.target_columns),
                         own.columns(relation.columns),
                     );
-                    let on =
-                        parent.visible_beside(own, *with_deleted)?.into_iter().fold(on, Expr::and);
+                    if let Some(visible) = parent.visible_beside(own, *with_deleted)? {
+                        on = on.and(visible);
+                    }
                     query.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
                     columns.extend(wanted.iter().map(|&column| parent.output(column)));
                 }

@@ -54,6 +54,13 @@ impl Input {
     }
 }
 
+/// Whether the inputs of a formula include the columns that its raw SQL may name in its text.
+#[derive(Clone, Copy)]
+pub(super) enum NamedColumns {
+    Ignored,
+    Included,
+}
+
 /// Returns the name of a function in [an outline](Formula::outline).
 fn function_name(function: Function) -> &'static str {
     match function {
@@ -136,8 +143,11 @@ pub(super) fn formula_name(at: usize) -> String {
 impl Scope<'_> {
     /// Returns this table with the formulas as its further columns, in place of any others.
     pub(super) fn computing(&self, formulas: &[Formula]) -> Result<Self> {
-        let table = self.builder.scope(self.shape, self.qualifier.clone());
-        formulas.iter().try_fold(table, |scope, formula| Ok(scope.appending(formula)?.0))
+        let mut scope = self.builder.scope(self.shape, self.qualifier.clone());
+        for formula in formulas {
+            (scope, _) = scope.appending(formula)?;
+        }
+        Ok(scope)
     }
 
     /// Returns this scope with one more column, and the term for that.
@@ -151,6 +161,7 @@ impl Scope<'_> {
         Ok((scope, Term::column(self.layout.columns.len())))
     }
 
+    /// Returns the SQL of a formula, and describes it as a column.
     fn compute(&self, formula: &Formula) -> Result<(Expr, Column, Form)> {
         let mut value = match &*formula.source {
             Computation::Sql(sql, inputs) => self.raw_value(sql, inputs)?,
@@ -182,30 +193,39 @@ impl Scope<'_> {
         }
     }
 
+    /// Returns the placeholders of raw SQL.
     fn marks<'s>(&self, sql: &'s str) -> Vec<tokens::Token<'s>> {
         let all = tokens::with_comments(sql, self.dialect.syntax());
         all.filter(|token| token.kind == Kind::Mark).collect()
     }
 
+    /// Returns raw SQL as an expression. Columns are written as names, and values are bound.
     fn raw_value(&self, sql: &str, inputs: &[Input]) -> Result<Expr> {
         let marks = self.marks(sql);
         if marks.len() != inputs.len() {
             return Err(tokens::wrong_count(sql, marks.len(), inputs.len()));
         }
-        let columns =
-            marks.iter().zip(inputs).filter_map(|(mark, input)| input.column().map(|_| mark.start));
-        let sql = &self.unshadowed(sql, &columns.collect::<Vec<_>>())?;
+
+        let mut column_offsets = Vec::new();
+        for (mark, input) in marks.iter().zip(inputs) {
+            if matches!(input, Input::Column(_)) {
+                column_offsets.push(mark.start);
+            }
+        }
+        let sql = &self.unshadowed(sql, &column_offsets)?;
+        // An added alias may have moved the placeholders.
         let marks = self.marks(sql);
+
         let table = self.dialect.quote(&self.builder.table(self.shape));
         let mut text = String::new();
         let mut values = Vec::new();
         let mut copied = 0;
         for (mark, input) in marks.iter().zip(inputs) {
+            if mark.text != "?" {
+                let message = format!("`{sql:.200}` needs a plain `?` for each of its inputs");
+                return Err(Error::Unsupported(message));
+            }
             match input {
-                _ if mark.text != "?" => {
-                    let message = format!("`{sql:.200}` needs a plain `?` for each of its inputs");
-                    return Err(Error::Unsupported(message));
-                }
                 Input::Value(value) => values.push(value.clone()),
                 Input::Column(at) => {
                     let column = self.dialect.quote(&self.layout.columns[*at].name);
@@ -215,25 +235,29 @@ impl Scope<'_> {
             }
         }
         text += &sql[copied..];
+
         let value = self.raw_sql(&text, &values)?;
         // As a sort key, a bare integer would be the position of a column.
         let is_integer = text.trim_matches(['(', ')', ' ']).parse::<i64>().is_ok();
         Ok(if is_integer { fill("(? + 0)", value) } else { value })
     }
 
-    /// Returns the columns that a formula has as inputs. `by_name` adds those that its SQL may name.
-    pub(super) fn inputs(&self, formula: &Formula, by_name: bool) -> Vec<usize> {
+    /// Returns the columns that a formula has as inputs.
+    pub(super) fn inputs(&self, formula: &Formula, named: NamedColumns) -> Vec<usize> {
         match &*formula.source {
             Computation::Term(term) => vec![term.column],
             Computation::Value(_) => Vec::new(),
             Computation::Relevance(search) => self.searched(search),
-            Computation::Converted(inner) => self.inputs(inner, by_name),
+            Computation::Converted(inner) => self.inputs(inner, named),
             Computation::Arithmetic(left, _, right) => {
-                [left, right].map(|side| self.inputs(side, by_name)).concat()
+                [left, right].map(|side| self.inputs(side, named)).concat()
             }
             Computation::Sql(sql, inputs) => {
                 let typed = inputs.iter().filter_map(Input::column);
-                typed.chain(self.named_in(if by_name { sql } else { "" })).collect()
+                match named {
+                    NamedColumns::Ignored => typed.collect(),
+                    NamedColumns::Included => typed.chain(self.named_in(sql)).collect(),
+                }
             }
         }
     }

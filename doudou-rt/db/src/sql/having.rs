@@ -53,19 +53,24 @@ impl Scope<'_> {
             let message = "`min` and `max` of an enum go by its text, and cannot be compared";
             return Err(Error::Unsupported(message.into()));
         }
-        let is_max = term.function == Some(Function::Max);
-        let test = |operator| {
-            let template = if is_max == matches!(operator, GreaterThan | GreaterThanOrEqual) {
-                "max(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
-            } else {
-                "min(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
-            };
-            Ok::<_, Error>(fill(template, self.compare(column, operator, right)?))
-        };
+        let test = |operator| self.order_extreme(term, operator, right);
         Ok(match operator {
             Equal => test(GreaterThanOrEqual)?.and(test(SmallerThanOrEqual)?),
             NotEqual => test(GreaterThan)?.or(test(SmallerThan)?),
             _ => test(operator)?,
         })
+    }
+
+    /// Implements [`Self::extreme`] for `<`, `<=`, `>` and `>=`.
+    fn order_extreme(&self, term: Term, operator: BinOper, right: &Right) -> Result<Expr> {
+        let is_above = matches!(operator, GreaterThan | GreaterThanOrEqual);
+        let is_one_value_enough =
+            if term.function == Some(Function::Max) { is_above } else { !is_above };
+        let template = if is_one_value_enough {
+            "max(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
+        } else {
+            "min(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
+        };
+        Ok(fill(template, self.compare(Term::column(term.column), operator, right)?))
     }
 }

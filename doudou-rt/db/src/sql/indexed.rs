@@ -25,16 +25,11 @@ impl Builder {
                 (&shape.columns()[at].generated.as_ref()?.expression, Some(at))
             }
         };
-        let value = |at: usize| {
-            let own = &shape.columns()[at];
-            let is_null = own.nullable
-                && !own.has_default()
-                && own.generated.is_none()
-                && row.get(at).is_none();
-            Some((at, row.value(at).cloned().or(is_null.then_some(Bound::Null))?))
-        };
-        let values =
-            self.scope(shape, None).named_in(sql).into_iter().map(value).collect::<Option<_>>()?;
+        let inputs = self.scope(shape, None).named_in(sql);
+        let mut values = Vec::with_capacity(inputs.len());
+        for at in inputs {
+            values.push((at, inserted_value(shape, row, at)?));
+        }
         Some(Node::Indexed(Box::new(Indexed {
             sql,
             column,
@@ -44,11 +39,23 @@ impl Builder {
     }
 }
 
+/// Returns the value that a new row gets in a column, or `None` if the database decides it.
+fn inserted_value(shape: &Shape, row: &Changes, at: usize) -> Option<Bound> {
+    if row.get(at).is_some() {
+        return row.value(at).cloned();
+    }
+    let column = &shape.columns()[at];
+    let defaults_to_null = column.nullable && !column.has_default() && column.generated.is_none();
+    if defaults_to_null { Some(Bound::Null) } else { None }
+}
+
 impl Scope<'_> {
+    /// Returns the SQL of an attribute in parentheses.
     pub(super) fn declared(&self, sql: &str) -> Expr {
         Expr::cust(format!("({}\n)", self.dialect.declared(self.shape.table(), sql)))
     }
 
+    /// Tests whether a computed part of an index has the value that it would have in a new row.
     pub(super) fn indexed(&self, part: &Indexed) -> Result<Expr> {
         // A union with the empty table gives the values the types and collations of their columns.
         let mut empty = Query::select();
@@ -68,19 +75,21 @@ impl Scope<'_> {
             });
         }
         empty.from(self.builder.table_ref(self.shape)).and_where(Expr::Constant(false.into()));
+
         let marks = vec!["?"; given.len()].join(", ");
         let template = format!(
             "(SELECT ? FROM (SELECT * FROM ? AS doudou_types UNION ALL SELECT {marks}) AS doudou_new)"
         );
         let expression = self.declared(part.sql);
-        let (own, new) = match part.column {
+        let (existing, new) = match part.column {
             Some(at) => {
                 (self.column(at), self.dialect.fit(expression, &self.layout.forms[at].stored))
             }
             None => (expression.clone(), expression),
         };
         let new = Expr::cust_with_exprs(template, [new, empty.into()].into_iter().chain(given));
-        let equal = own.clone().eq(new.clone());
-        Ok(if part.matches_null { equal.or(own.is_null().and(new.is_null())) } else { equal })
+
+        let equal = existing.clone().eq(new.clone());
+        Ok(if part.matches_null { equal.or(existing.is_null().and(new.is_null())) } else { equal })
     }
 }

@@ -31,13 +31,15 @@ impl Select {
 
         let scope = builder.scope(shape, None);
         let is_ordinary = |column: usize, operator, value: &Bound| {
+            if !scope.has_characters_of(column, value) {
+                return false;
+            }
             let is_key = index.columns().any(|name| name == shape.columns()[column].name);
-            scope.has_characters_of(column, value)
-                && (!is_key || operator == BinOper::Equal && scope.fits_index(index, column, value))
+            !is_key || operator == BinOper::Equal && scope.fits_index(index, column, value)
         };
         let is_merged = self.rows.node.only_compares(&is_ordinary)
             && tenant.is_none_or(|(column, id)| is_ordinary(column, BinOper::Equal, id));
-        is_merged.then(|| index.columns().collect())
+        if is_merged { Some(index.columns().collect()) } else { None }
     }
 }
 
@@ -55,6 +57,10 @@ impl Scope<'_> {
     /// Whether a value is compared as a bare argument, and an index could hold it as it is.
     fn fits_index(&self, index: &Index, column: usize, value: &Bound) -> bool {
         let form = &self.layout.forms[column];
+        if form.view.is_some() {
+            return false;
+        }
+
         let ty = &form.compared;
         let local = || value.clone().in_zone(self.dialect.zone(Some(ty)));
         let Ok(value) = coerce(local(), Some(ty), Purpose::Compare) else { return false };
@@ -63,34 +69,30 @@ impl Scope<'_> {
         let name = &self.shape.columns()[column].name;
         let mut parts = index.parts.iter();
         let part = parts.find(|part| matches!(&part.key, IndexKey::Column(own) if own == name));
-        let limits = |length: &Option<u32>| [*length, part.and_then(|part| part.prefix)];
-        let is_within = |length, own: usize| {
-            limits(length).into_iter().flatten().all(|limit| own <= limit as usize)
+        let prefix = part.and_then(|part| part.prefix);
+        // Both the column and the index's prefix can limit the length.
+        let is_within = |column_limit: &Option<u32>, length: usize| {
+            [*column_limit, prefix].into_iter().flatten().all(|limit| length <= limit as usize)
         };
 
-        form.view.is_none()
-            && match (&value, ty) {
-                (Bound::Integer(year), &Type::YEAR) => (1901..=2155).contains(year),
-                (Bound::Integer(number), Type::Integer { min, max }) => {
-                    (min..=max).contains(&number)
-                }
-                (Bound::Text(text), Type::Text { length, .. }) => {
-                    is_within(length, text.chars().count())
-                }
-                (Bound::Bytes(bytes), Type::Binary { length, .. }) => {
-                    is_within(length, bytes.len())
-                }
-                (Bound::Text(text), Type::Enum(members)) => members.contains(text),
-                (Bound::Float(_), &Type::DOUBLE) | (Bound::Uuid(_), Type::Uuid) => true,
-                // A `timestamp` has only these years whole.
-                (Bound::DateTime(time), Type::DateTime { is_utc: true, .. }) => {
-                    (1971..2038).contains(&time.year()) && is_exact()
-                }
-                (Bound::DateTime(_), Type::Date | Type::DateTime { .. }) => is_exact(),
-                (Bound::Time(micros), Type::Time(_)) => {
-                    micros.unsigned_abs() <= LONGEST_TIME && is_exact()
-                }
-                _ => false,
+        match (&value, ty) {
+            (Bound::Integer(year), &Type::YEAR) => (1901..=2155).contains(year),
+            (Bound::Integer(number), Type::Integer { min, max }) => (min..=max).contains(&number),
+            (Bound::Text(text), Type::Text { length, .. }) => {
+                is_within(length, text.chars().count())
             }
+            (Bound::Bytes(bytes), Type::Binary { length, .. }) => is_within(length, bytes.len()),
+            (Bound::Text(text), Type::Enum(members)) => members.contains(text),
+            (Bound::Float(_), &Type::DOUBLE) | (Bound::Uuid(_), Type::Uuid) => true,
+            // These are the years that a `timestamp` covers completely.
+            (Bound::DateTime(time), Type::DateTime { is_utc: true, .. }) => {
+                (1971..2038).contains(&time.year()) && is_exact()
+            }
+            (Bound::DateTime(_), Type::Date | Type::DateTime { .. }) => is_exact(),
+            (Bound::Time(micros), Type::Time(_)) => {
+                micros.unsigned_abs() <= LONGEST_TIME && is_exact()
+            }
+            _ => false,
+        }
     }
 }

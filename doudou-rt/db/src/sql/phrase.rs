@@ -13,17 +13,16 @@ pub(crate) fn is_separator(letter: char) -> bool {
     SEPARATORS.iter().any(|range| range.contains(&letter))
 }
 
-/// Returns the lower and the upper case of a letter. `ς` and `ß` have no other case that leads back.
+/// Returns the lower and the upper case of a letter. A letter that doesn't convert to one other
+/// letter and back, such as `ς` or `ß`, is returned twice.
 fn cases(letter: char) -> [char; 2] {
-    let one = |text: String| text.parse::<char>().ok();
-    let lower = one(letter.to_lowercase().collect()).unwrap_or(letter);
-    let upper =
-        one(lower.to_uppercase().collect()).filter(|upper| upper.to_lowercase().eq([lower]));
-    if upper == Some(letter) || letter == lower {
-        [lower, upper.unwrap_or(lower)]
-    } else {
-        [letter; 2]
-    }
+    let as_one_letter = |text: String| text.parse::<char>().ok();
+    let lower = as_one_letter(letter.to_lowercase().collect()).unwrap_or(letter);
+    let upper = match as_one_letter(lower.to_uppercase().collect()) {
+        Some(upper) if upper.to_lowercase().eq([lower]) => upper,
+        _ => lower,
+    };
+    if letter == lower || letter == upper { [lower, upper] } else { [letter; 2] }
 }
 
 /// The letters that a regular expression treats as equal.
@@ -87,24 +86,30 @@ impl Phrase {
             let letters: Vec<_> = run.chars().collect();
             keys.extend(letters.chunks(size).map(|key| (key.iter().collect::<String>(), false)));
         }
-        keys.last_mut().into_iter().for_each(|last| last.1 = self.is_prefix);
+        if let Some((_, is_prefix)) = keys.last_mut() {
+            *is_prefix = self.is_prefix;
+        }
         keys
     }
 
     /// Returns the parts of a match, in a text that has a boundary at each end.
     pub(crate) fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
-        let mut had_letters = None;
+        let mut had_letters: Option<bool> = None;
         for run in self.runs() {
             let has_letters = run.starts_with(is_letter);
-            steps.extend(match had_letters.replace(has_letters) {
-                None => has_letters.then_some(Step::Boundary),
+            match had_letters {
+                None if has_letters => steps.push(Step::Boundary),
+                None => {}
                 // Writers differ in whether they put a space between Chinese and a Latin word.
-                Some(before) => Some(Step::Gap { is_required: before == has_letters }),
-            });
+                Some(before) => steps.push(Step::Gap { is_required: before == has_letters }),
+            }
             steps.extend(run.chars().map(|letter| Step::Either(cases(letter))));
+            had_letters = Some(has_letters);
         }
-        steps.extend((had_letters == Some(true) && !self.is_prefix).then_some(Step::Boundary));
+        if had_letters == Some(true) && !self.is_prefix {
+            steps.push(Step::Boundary);
+        }
         steps
     }
 

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use sea_query::{DynIden, Expr, Func, Value};
+use sea_query::{BinOper, DynIden, Expr, Func, Value};
 
 use super::builder::{Builder, Layout};
 use super::coerce::{Purpose, coerce};
 use super::dialect::{Conversion, Dialect, fill};
-use super::tree::{Change, Function, Term};
+use super::tree::{Cases, Change, Function, Term};
 use crate::error::{Error, Result};
 use crate::table::{Column, Shape, Type};
 use crate::value::{Bound, Cell, Content, Fetched, FieldKind};
@@ -43,12 +43,12 @@ impl Builder {
     /// Returns a value as a column stores it, to find the row that was just written with it.
     pub(crate) fn stored(&self, shape: &'static Shape, column: usize, value: &Bound) -> Bound {
         let layout = self.layout(shape);
-        let ty = Some(&layout.forms[column].stored);
-        match value {
-            Bound::Uuid(_) => None,
-            _ => coerce(value.clone().in_zone(self.dialect.zone(ty)), ty, Purpose::Store).ok(),
+        if matches!(value, Bound::Uuid(_)) {
+            return value.clone();
         }
-        .unwrap_or_else(|| value.clone())
+        let ty = Some(&layout.forms[column].stored);
+        let local = value.clone().in_zone(self.dialect.zone(ty));
+        coerce(local, ty, Purpose::Store).unwrap_or_else(|_| value.clone())
     }
 
     /// Fails if the field of a column could not read this value.
@@ -57,6 +57,7 @@ impl Builder {
     }
 }
 
+/// Returns the error for an invalid value, which names its column if there is one.
 pub(super) fn invalid(column: Option<&Column>, reason: &str) -> Error {
     let place = column.map(|column| format!(" for the column `{}`", column.name));
     Error::invalid(format!("invalid value{}: {reason}", place.unwrap_or_default()))
@@ -77,9 +78,10 @@ impl Column {
 }
 
 impl Scope<'_> {
+    /// Returns a column as it is stored. A position after those of the table is a formula.
     pub(super) fn column(&self, column: usize) -> Expr {
         let columns = self.shape.columns();
-        let Some(name) = columns.get(column).map(|own| own.name.as_str()) else {
+        let Some(name) = columns.get(column).map(|declared| declared.name.as_str()) else {
             return self.computed[column - columns.len()].clone();
         };
         match &self.qualifier {
@@ -100,10 +102,10 @@ impl Scope<'_> {
 
     /// Returns a value of a column in the form that a result needs.
     fn readable(&self, column: usize, value: Expr) -> Expr {
-        self.layout.forms[column]
-            .read
-            .into_iter()
-            .fold(value, |value, template| fill(template, value))
+        match self.layout.forms[column].read {
+            Some(template) => fill(template, value),
+            None => value,
+        }
     }
 
     pub(super) fn read(&self, column: usize) -> Expr {
@@ -150,15 +152,18 @@ impl Scope<'_> {
 
     /// Returns a view whose order is that of the field's values, except for enums.
     fn by_value(&self, column: usize) -> Expr {
-        self.layout.forms[column]
-            .order
-            .into_iter()
-            .fold(self.view(column), |view, template| fill(template, view))
+        match self.layout.forms[column].order {
+            Some(template) => fill(template, self.view(column)),
+            None => self.view(column),
+        }
     }
 
+    /// Fails if the field of a column can't write or compare it.
     pub(super) fn check_fit(&self, column: usize) -> Result<()> {
-        let refusal = self.layout.forms[column].refusal;
-        refusal.map_or(Ok(()), |reason| Err(invalid(Some(&self.layout.columns[column]), reason)))
+        match self.layout.forms[column].refusal {
+            Some(reason) => Err(invalid(Some(&self.layout.columns[column]), reason)),
+            None => Ok(()),
+        }
     }
 
     /// Fails if the values of a term have no order.
@@ -254,7 +259,10 @@ impl Scope<'_> {
 
     /// Returns the type in which a term is compared, unless it is the result of a function.
     pub(super) fn compared(&self, term: Term) -> Option<&Type> {
-        term.function.is_none().then(|| &self.layout.forms[term.column].compared)
+        match term.function {
+            None => Some(&self.layout.forms[term.column].compared),
+            Some(_) => None,
+        }
     }
 
     /// Returns a value to compare a term with.
@@ -292,6 +300,7 @@ impl Scope<'_> {
         self.convert(&self.layout.columns[column], &self.layout.forms[column].stored, value)
     }
 
+    /// Implements [`Self::store`] for a value without a shortcut. `ty` is the stored type.
     fn convert(&self, column: &Column, ty: &Type, value: Bound) -> Result<Value> {
         let failed = |reason: String| invalid(Some(column), &reason);
         if column.field.kind == FieldKind::Json && !ty.is_string() && *ty != Type::Native {
@@ -301,22 +310,12 @@ impl Scope<'_> {
             // The column is compared as a number, so the database's range applies.
             self.dialect.encode(value.clone(), None, Purpose::Store).map_err(failed)?;
         }
+
         let value = value.in_zone(self.dialect.zone(Some(ty)));
         let value = coerce(value, Some(ty), Purpose::Store).map_err(failed)?;
-        let native = match (&value, ty) {
-            (Bound::Time(micros), _) => Some(Content::Signed(*micros)),
-            (Bound::DateTime(time), Type::Date | Type::DateTime { .. }) => {
-                Some(Content::DateTime(*time))
-            }
-            (Bound::Float(number), Type::Float { is_single: true }) => {
-                if !(*number as f32).is_finite() {
-                    return Err(failed("it is too large for a `float`".into()));
-                }
-                Some(Content::Float((*number as f32).into()))
-            }
-            _ => None,
-        };
+        let native = native_content(&value, ty).map_err(failed)?;
         let value = self.dialect.encode(value, Some(ty), Purpose::Store).map_err(failed)?;
+
         // JSON was read back when it was serialized.
         let is_checked = column.field.kind == FieldKind::Json
             && !column.field.is_converted
@@ -324,18 +323,9 @@ impl Scope<'_> {
         if column.is_always_readable || is_checked {
             return Ok(value);
         }
-        let content = native.or(match (&value, ty) {
-            // The server parses these texts, so the stored value is unknown.
-            (_, Type::Date | Type::DateTime { .. } | Type::Time(_) | Type::Native) => None,
-            (Value::Bool(flag), _) => flag.map(|flag| Content::Signed(flag.into())),
-            (Value::BigInt(number), _) => number.map(Content::Signed),
-            (Value::BigUnsigned(number), _) => number.map(Content::Unsigned),
-            (Value::Double(number), _) => number.map(Content::Float),
-            (Value::String(text), _) => text.as_ref().map(|text| Content::Bytes(text.as_bytes())),
-            (Value::Bytes(bytes), _) => bytes.as_deref().map(Content::Bytes),
-            _ => None,
-        });
-        content.map_or(Ok(()), |content| column.check(Cell::new(content)))?;
+        if let Some(content) = native.or(encoded_content(&value, ty)) {
+            column.check(Cell::new(content))?;
+        }
         Ok(value)
     }
 
@@ -354,8 +344,8 @@ impl Scope<'_> {
             (Type::Integer { .. }, Type::Integer { .. })
             | (Type::Text { .. }, Type::Text { .. }) => true,
             _ if from.is_foreign != to.is_foreign => false,
-            (Type::Decimal { scale, .. }, Type::Decimal { scale: own, .. }) => scale == own,
-            (ty, own) => ty == own,
+            (Type::Decimal { scale, .. }, Type::Decimal { scale: target, .. }) => scale == target,
+            (ty, target) => ty == target,
         };
         if !is_alike {
             let [to, from] = [column, source.column].map(|at| &self.layout.columns[at].name);
@@ -370,61 +360,104 @@ impl Scope<'_> {
 
     /// Returns the new value of a column.
     pub(super) fn change(&self, column: usize, change: Change) -> Result<Expr> {
+        match change {
+            Change::To(value) => self.store(column, value).map(Expr::Value),
+            Change::Now => {
+                let now = self.dialect.now(Some(&self.layout.forms[column].stored), Purpose::Store);
+                now.map_err(|reason| invalid(Some(&self.layout.columns[column]), &reason))
+            }
+            Change::From(source) => self.copy(source, column),
+            Change::Computed(formula) => self.assigned(&formula, column),
+            Change::Cases(cases) => self.change_by_cases(column, &cases),
+            Change::By(step) => {
+                let (operator, amount) = *step;
+                self.change_by_amount(column, operator, amount)
+            }
+        }
+    }
+
+    /// Returns a `CASE` that chooses the new value of a column for each row.
+    fn change_by_cases(&self, column: usize, cases: &Cases) -> Result<Expr> {
+        // The column in `ELSE` gives the arguments their type.
+        let has_else = self.builder.can.infers_arguments;
+        let otherwise = if has_else { Some(self.column(column)) } else { None };
+        // Without `ELSE`, `NULL` needs no case. MySQL would make the other values binary for it,
+        // and store their bytes without converting them to the column's charset.
+        let needed = cases.0.iter().filter(|(_, value)| has_else || *value != Bound::Null);
+        let encode = |value: &Bound| match value {
+            // A server may give an argument that is `NULL` a type, and convert the others to it.
+            Bound::Null => Ok(Expr::cust("NULL")),
+            value => self.store(column, value.clone()).map(Expr::Value),
+        };
+        self.cases(needed.map(|(node, value)| (node, encode(value))), otherwise)
+    }
+
+    /// Returns the current value of a column plus or minus an amount.
+    fn change_by_amount(&self, column: usize, operator: BinOper, amount: Bound) -> Result<Expr> {
+        self.check_fit(column)?;
         let definition = &self.layout.columns[column];
         let form = &self.layout.forms[column];
         let failed = |reason: String| invalid(Some(definition), &reason);
-        match change {
-            Change::To(value) => self.store(column, value).map(Expr::Value),
-            Change::Now => self.dialect.now(Some(&form.stored), Purpose::Store).map_err(failed),
-            Change::From(source) => self.copy(source, column),
-            Change::Computed(formula) => self.assigned(&formula, column),
-            Change::Cases(cases) => {
-                let own = self.builder.can.infers_arguments.then(|| self.column(column));
-                // Without `ELSE`, `NULL` needs no case. MySQL would make the other values binary
-                // for it, and store their bytes without converting them to the column's charset.
-                let is_needed = |case: &&(_, Bound)| own.is_some() || case.1 != Bound::Null;
-                let cases: Vec<_> = cases.0.iter().filter(is_needed).collect();
-                // A server may give an argument that is `NULL` a type, and convert the others to it.
-                let value = |value: &Bound| match value {
-                    Bound::Null => Ok(Expr::cust("NULL")),
-                    value => self.store(column, value.clone()).map(Expr::Value),
-                };
-                self.cases(cases.into_iter().map(|(node, bound)| (node, value(bound))), own)
-            }
-            Change::By(step) => {
-                self.check_fit(column)?;
-                // The server would convert the sum in a way that cannot be checked beforehand.
-                let is_converted = match form.stored {
-                    Type::Enum(_) => true,
-                    Type::Set(_) | Type::Binary { is_fixed: true, .. } => {
-                        self.builder.can.rewrites_strings
-                    }
-                    Type::YEAR => {
-                        (definition.field.check)(Cell::new(Content::Signed(2155))).is_err()
-                    }
-                    _ => false,
-                };
-                if is_converted {
-                    return Err(failed(
-                        "a column of this type cannot be increased; use `set`".into(),
-                    ));
-                }
-                let (ty, purpose) = if form.stored.is_string() {
-                    (&form.compared, Purpose::Compare)
-                } else {
-                    (&form.stored, Purpose::Store)
-                };
-                let amount = coerce(step.1, Some(ty), purpose)
-                    .and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));
-                let amount = self.dialect.operand(amount.map_err(failed)?, ty);
-                let is_native = form.stored == definition.ty && !form.stored.is_string();
-                let old = if is_native && !form.is_foreign {
-                    self.column(column)
-                } else {
-                    self.view(column)
-                };
-                self.dialect.step(old, (step.0, amount), definition, form)
-            }
+
+        // The server would convert the sum in a way that cannot be checked beforehand.
+        let is_converted = match form.stored {
+            Type::Enum(_) => true,
+            Type::Set(_) | Type::Binary { is_fixed: true, .. } => self.builder.can.rewrites_strings,
+            Type::YEAR => (definition.field.check)(Cell::new(Content::Signed(2155))).is_err(),
+            _ => false,
+        };
+        if is_converted {
+            return Err(failed("a column of this type cannot be increased; use `set`".into()));
         }
+
+        let (ty, purpose) = if form.stored.is_string() {
+            (&form.compared, Purpose::Compare)
+        } else {
+            (&form.stored, Purpose::Store)
+        };
+        let amount = coerce(amount, Some(ty), purpose)
+            .and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));
+        let amount = self.dialect.operand(amount.map_err(failed)?, ty);
+
+        let is_native = form.stored == definition.ty && !form.stored.is_string();
+        let old =
+            if is_native && !form.is_foreign { self.column(column) } else { self.view(column) };
+        self.dialect.step(old, (operator, amount), definition, form)
+    }
+}
+
+/// Returns the content that a field would read back for a time, a date or a single-precision float.
+/// `value` was coerced to `ty`, and isn't encoded yet. The error is a reason.
+fn native_content(value: &Bound, ty: &Type) -> Result<Option<Content<'static>>, String> {
+    Ok(match (value, ty) {
+        (Bound::Time(micros), _) => Some(Content::Signed(*micros)),
+        (Bound::DateTime(time), Type::Date | Type::DateTime { .. }) => {
+            Some(Content::DateTime(*time))
+        }
+        (Bound::Float(number), Type::Float { is_single: true }) => {
+            let single = *number as f32;
+            if !single.is_finite() {
+                return Err("it is too large for a `float`".into());
+            }
+            Some(Content::Float(single.into()))
+        }
+        _ => None,
+    })
+}
+
+/// Returns the content that a field would read back for an encoded value, if that is known.
+fn encoded_content<'v>(value: &'v Value, ty: &Type) -> Option<Content<'v>> {
+    // The server parses these texts, so the stored value is unknown.
+    if matches!(ty, Type::Date | Type::DateTime { .. } | Type::Time(_) | Type::Native) {
+        return None;
+    }
+    match value {
+        Value::Bool(flag) => flag.map(|flag| Content::Signed(flag.into())),
+        Value::BigInt(number) => number.map(Content::Signed),
+        Value::BigUnsigned(number) => number.map(Content::Unsigned),
+        Value::Double(number) => number.map(Content::Float),
+        Value::String(text) => text.as_ref().map(|text| Content::Bytes(text.as_bytes())),
+        Value::Bytes(bytes) => bytes.as_deref().map(Content::Bytes),
+        _ => None,
     }
 }

@@ -39,35 +39,18 @@ pub(crate) struct Found {
 }
 
 impl Search {
+    /// Parses words and `"phrases"`. A `-` before one excludes it, and a `*` after it makes it a
+    /// prefix.
     pub(crate) fn new(index: usize, text: &str) -> Self {
-        let letters = text.trim_start().chars().take(MAX_LENGTH + 1);
-        let mut text: String = letters
-            .map(|letter| match letter {
-                '“' | '”' | '„' => '"',
-                _ if letter.is_control() || letter.is_whitespace() => ' ',
-                _ => letter,
-            })
-            .collect();
-        if text.chars().count() > MAX_LENGTH {
-            // Half a word would match nothing.
-            text.truncate(text.rfind(' ').unwrap_or(text.len()));
-        }
+        let text = normalized(text);
         let mut search = Self { index, wanted: Vec::new(), excluded: Vec::new() };
         let mut rest = text.trim_start();
         while !rest.is_empty() {
             let list =
                 if rest.starts_with('-') { &mut search.excluded } else { &mut search.wanted };
-            rest = rest.trim_start_matches('-');
-            let (phrase, after) = match rest.strip_prefix('"') {
-                Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
-                None => rest.split_at(rest.find([' ', '"']).unwrap_or(rest.len())),
-            };
-            let phrase =
-                Phrase::new(&[phrase, if after.starts_with('*') { "*" } else { "" }].concat());
-            let has_word = phrase
-                .text
-                .chars()
-                .any(|character| character.is_alphanumeric() && !is_separator(character));
+            let (phrase, after) = split_first_phrase(rest.trim_start_matches('-'));
+            let has_word =
+                phrase.text.chars().any(|letter| letter.is_alphanumeric() && !is_separator(letter));
             if has_word && !list.contains(&phrase) {
                 list.push(phrase);
             }
@@ -111,14 +94,44 @@ impl Search {
 
     /// Returns a warning if the search [`is_unspaced`](Self::is_unspaced) and the index has no parser.
     pub(crate) fn unsplit(&self, Lookup { name, index, .. }: &Lookup<'_>) -> Option<String> {
-        (index.parser.is_none() && self.is_unspaced()).then(|| {
-            format!(
-                "the full-text index `{}` of `{name}` doesn't split Chinese or Japanese text into \
-                 words, so it can't serve a search for that; declare `fulltext(parser = \"ngram\")`",
-                index.name
-            )
-        })
+        if index.parser.is_some() || !self.is_unspaced() {
+            return None;
+        }
+        Some(format!(
+            "the full-text index `{}` of `{name}` doesn't split Chinese or Japanese text into \
+             words, so it can't serve a search for that; declare `fulltext(parser = \"ngram\")`",
+            index.name
+        ))
     }
+}
+
+/// Returns the start of a search text, with plain quotes and plain spaces.
+fn normalized(text: &str) -> String {
+    // One more character shows whether the text is too long.
+    let letters = text.trim_start().chars().take(MAX_LENGTH + 1);
+    let mut text: String = letters
+        .map(|letter| match letter {
+            '“' | '”' | '„' => '"',
+            _ if letter.is_control() || letter.is_whitespace() => ' ',
+            _ => letter,
+        })
+        .collect();
+    if text.chars().count() > MAX_LENGTH {
+        // Half a word would match nothing.
+        text.truncate(text.rfind(' ').unwrap_or(text.len()));
+    }
+    text
+}
+
+/// Returns the word or quoted phrase at the start of a text, and the rest of the text.
+fn split_first_phrase(text: &str) -> (Phrase, &str) {
+    let (words, rest) = match text.strip_prefix('"') {
+        Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
+        None => text.split_at(text.find([' ', '"']).unwrap_or(text.len())),
+    };
+    // A `*` after the closing quote belongs to the phrase.
+    let star = if rest.starts_with('*') { "*" } else { "" };
+    (Phrase::new(&[words, star].concat()), rest)
 }
 
 impl Lookup<'_> {
@@ -143,7 +156,9 @@ impl Template {
         values.iter().map(|value| self.slot(value.clone())).collect::<Vec<_>>().join(", ")
     }
 
+    /// Returns SQL as an expression, with each [`slot`](Self::slot) replaced by its value.
     pub(crate) fn fill(&self, sql: &str) -> Expr {
+        // A slot is a number between two NUL characters, so every second part is one.
         let part = |(at, text): (usize, &str)| match text.parse::<usize>() {
             Ok(slot) if at % 2 == 1 => self.0[slot].clone(),
             _ => Expr::cust(text.trim_matches(' ').to_owned()),

@@ -19,13 +19,21 @@ const UNLIMITED: u64 = i64::MAX.unsigned_abs();
 /// The columns of a query that is being built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
-    /// Any, since the rows are only counted.
+    /// No particular columns, since the rows are only counted.
     None,
+    /// The columns of the projection, in the form that the driver reads.
     Results,
     /// The one value of a subquery, named `k`.
     Operand,
     /// The subquery of [`Builder::folded`]: unconverted columns, and the sort keys.
     Listed,
+}
+
+/// The arguments of `LIMIT` and `OFFSET`. There is no offset without a limit.
+#[derive(Clone, Copy)]
+pub(super) struct Window {
+    pub(super) limit: Option<u64>,
+    pub(super) offset: Option<u64>,
 }
 
 impl Builder {
@@ -67,9 +75,13 @@ impl Builder {
             && self.moves_null(select, &first)
             && !is_one_scan
         {
-            let parts = [first.has_null_first(), !first.has_null_first()];
-            ranges = parts.map(|is_null| Node::IsNull(first.term, is_null)).into();
+            let is_null_first = first.has_null_first();
+            ranges = vec![
+                Node::IsNull(first.term, is_null_first),
+                Node::IsNull(first.term, !is_null_first),
+            ];
         }
+
         let within = |range| {
             let mut select = select.clone();
             select.rows.node = select.rows.node.combine(BinOper::And, range);
@@ -80,17 +92,22 @@ impl Builder {
             return self.select(&within(any.unwrap_or(Node::Constant(false))));
         }
         let parts: Vec<Select> = ranges.into_iter().map(within).collect();
-        self.cached(Outline::union(self, &parts), || {
-            let mut writer = self.writer();
-            for (at, part) in parts.iter().enumerate() {
-                writer = writer.text(if at == 0 { "" } else { " UNION ALL " });
-                let query = self.source(part, Content::Results)?;
-                writer = self.write_select(writer.text("SELECT * FROM ("), part, query);
-                writer = writer.text(") AS part");
+        self.cached(Outline::union(self, &parts), || self.union_of_parts(select, &parts))
+            .map(|statement| reading(statement, select))
+    }
+
+    /// Joins queries with `UNION ALL`, and gives the whole the limit and offset of `select`.
+    fn union_of_parts(&self, select: &Select, parts: &[Select]) -> Result<Statement> {
+        let mut writer = self.writer();
+        for (at, part) in parts.iter().enumerate() {
+            if at > 0 {
+                writer = writer.text(" UNION ALL ");
             }
-            Ok(writer.window(window(select)).finish(select.rows.shape))
-        })
-        .map(|statement| reading(statement, select))
+            let query = self.source(part, Content::Results)?;
+            writer = self.write_select(writer.text("SELECT * FROM ("), part, query);
+            writer = writer.text(") AS part");
+        }
+        Ok(writer.window(window(select)).finish(select.rows.shape))
     }
 
     pub(crate) fn count(&self, select: &Select) -> Result<Statement> {
@@ -109,7 +126,8 @@ impl Builder {
     pub(super) fn add_sort(
         &self,
         query: &mut SelectStatement,
-        (scope, value): (&Scope<'_>, Expr),
+        scope: &Scope<'_>,
+        value: Expr,
         select: &Select,
         sort: &Sort,
     ) -> Result<()> {
@@ -134,18 +152,18 @@ impl Builder {
         if sort.has_null_least() == self.can.sorts_null_first {
             return false;
         }
-        let Sort { term, path, .. } = *sort;
-        let shape = select.rows.shape;
-        let declares_place = |part: &IndexPart| {
-            matches!(&part.key, IndexKey::Column(name) if shape.position(name) == Some(term.column))
-                && part.nulls == Some(if part.descending { Nulls::Last } else { Nulls::First })
-                && sort.has_null_least()
-        };
-        !path.is_empty()
-            || select.is_nullable(term.column)
-                && term.function != Some(Function::Count)
-                && (!select.rows.node.settles_null(term)
-                    || shape.indexes().any(|index| index.parts.iter().any(declares_place)))
+        if !sort.path.is_empty() {
+            return true;
+        }
+        let term = sort.term;
+        if !select.is_nullable(term.column) || term.function == Some(Function::Count) {
+            return false;
+        }
+        if !select.rows.node.settles_null(term) {
+            return true;
+        }
+        // The place of `NULL` can't change the result now, but it must match that of an index.
+        sort.has_null_least() && is_indexed_with_null_least(select.rows.shape, term.column)
     }
 
     /// Counts the result rows, ignoring limit and offset.
@@ -175,11 +193,9 @@ impl Builder {
         if !select.for_update || !self.can.locks_rows || self.locks_apart(select) {
             return writer;
         }
-        let has_outer_join = select.sorts.iter().any(|sort| !sort.path.is_empty())
-            || matches!(&select.projection, Projection::Joined(all) if all.iter().any(|join| join.outer));
         let is_weak = select.keeps_keys && self.can.has_weak_locks;
         let mut writer = writer.text(if is_weak { " FOR NO KEY UPDATE" } else { " FOR UPDATE" });
-        if has_outer_join && !self.can.locks_any_query {
+        if !self.can.locks_any_query && has_outer_join(select) {
             writer = writer.text(" OF ").text(&self.dialect.quote(&self.table(select.rows.shape)));
         }
         writer.text(if select.skips_locked { " SKIP LOCKED" } else { "" })
@@ -234,82 +250,66 @@ impl Builder {
 
     /// Fails if the parts of a query do not fit together, or need another database.
     fn check_query(&self, select: &Select) -> Result<()> {
-        let message = if select.skips_locked && !self.can.skips_locked {
+        if select.skips_locked && !self.can.skips_locked {
             let name = self.can.name;
-            &format!("this version of {name} has no `SKIP LOCKED`; upgrade it, or use `for_update`")
-        } else if select.skips_locked && select.groups().is_some() {
-            "`skip_locked` selects rows, not groups; remove the aggregate or `distinct`"
-        } else if select.having.is_some() && select.groups().is_none() {
-            "`having` and `distinct` need `select`, which names the columns of the groups"
-        } else {
-            return Ok(());
-        };
-        Err(Error::Unsupported(message.into()))
+            return Err(Error::Unsupported(format!(
+                "this version of {name} has no `SKIP LOCKED`; upgrade it, or use `for_update`"
+            )));
+        }
+        if select.skips_locked && select.groups().is_some() {
+            let message =
+                "`skip_locked` selects rows, not groups; remove the aggregate or `distinct`";
+            return Err(Error::Unsupported(message.into()));
+        }
+        if select.having.is_some() && select.groups().is_none() {
+            let message =
+                "`having` and `distinct` need `select`, which names the columns of the groups";
+            return Err(Error::Unsupported(message.into()));
+        }
+        Ok(())
     }
 
     /// Builds a query without its limit.
     pub(super) fn source(&self, select: &Select, content: Content) -> Result<SelectStatement> {
         self.check_query(select)?;
+
         let shape = select.rows.shape;
-        let table = self.table(select.rows.shape);
+        let table = self.table(shape);
         let joins = match &select.projection {
             Projection::Joined(joins) => &joins[..],
             _ => &[],
         };
-        let qualifier = (!joins.is_empty()).then(|| table.clone().into());
+        let qualifier = if joins.is_empty() { None } else { Some(table.clone().into()) };
         let mut scope = self.scope(shape, qualifier).computing(&select.formulas)?;
-        let mut query = self.matching(
-            &scope,
-            &select.rows,
-            self.locks_apart(select).then_some(LockType::Update),
-        )?;
-        let mut extra = scope.join(&mut query, joins, select.rows.with_deleted)?;
+        let lock = if self.locks_apart(select) { Some(LockType::Update) } else { None };
+        let mut query = self.matching(&scope, &select.rows, lock)?;
+        // The columns of joined rows and the owner's key follow those of the projection.
+        let mut last_columns = scope.join(&mut query, joins, select.rows.with_deleted)?;
+
         let groups = select.groups();
+        let is_grouped = groups.is_some();
         query = self.name_groups(query, &mut scope, select);
         for term in groups.iter().flatten() {
             query.add_group_by([scope.term(*term)?]);
         }
         if let Some(owners) = &select.owners {
-            extra.extend(scope.restrict_to(&mut query, owners, groups.is_some())?);
+            last_columns.extend(scope.restrict_to(&mut query, owners, is_grouped)?);
         }
-        if let Some(having) =
-            select.having.as_deref().filter(|condition| !matches!(condition, Node::Absent))
+        // `distinct` makes groups without a condition on them.
+        if let Some(having) = select.having.as_deref()
+            && !matches!(having, Node::Absent)
         {
             query.and_having(scope.having(having)?);
         }
-        match (content, &select.projection) {
-            (Content::None, _) => {
-                query.expr(Expr::cust(if groups.is_some() { "count(*)" } else { "1" }));
-                return Ok(query);
-            }
-            (Content::Listed, _) => {
-                query
-                    .exprs(select.plain_columns().into_iter().flatten().map(|at| scope.column(at)));
-            }
-            (Content::Operand, Projection::Terms(terms)) => {
-                query.expr_as(scope.operand(terms[0], groups.is_some())?, "k");
-            }
-            (_, Projection::Terms(terms)) => {
-                for &term in terms {
-                    query.expr(match term {
-                        Term { column, function: None } if groups.is_none() => scope.output(column),
-                        Term { function: None | Some(Function::Min | Function::Max), .. } => {
-                            scope.grouped_output(term)?
-                        }
-                        _ => scope.term(term)?,
-                    });
-                }
-            }
-            (_, Projection::Numbered(nodes)) => {
-                let numbers = (0_i64..).map(|number| Ok(Expr::Constant(number.into())));
-                query.exprs(scope.row()).expr(scope.cases(nodes.iter().zip(numbers), None)?);
-            }
-            (_, Projection::Extended) => {
-                query.exprs((0..scope.layout.columns.len()).map(|column| scope.output(column)));
-            }
-            _ => _ = query.exprs(scope.row()),
+
+        if content == Content::None {
+            query.expr(Expr::cust(if is_grouped { "count(*)" } else { "1" }));
+            return Ok(query);
         }
-        query.exprs(extra);
+        add_projection(&mut query, &scope, select, content, is_grouped)?;
+        query.exprs(last_columns);
+
+        // The order of a subquery matters only for its limit.
         if content == Content::Operand && !select.is_limited() {
             return Ok(query);
         }
@@ -318,36 +318,52 @@ impl Builder {
         {
             scope.qualifier = Some(table.into());
         }
+        self.add_sorts(&mut query, &scope, select, content, groups.as_deref())?;
+        Ok(query)
+    }
+
+    /// Checks and adds all sort keys of a query.
+    fn add_sorts(
+        &self,
+        query: &mut SelectStatement,
+        scope: &Scope<'_>,
+        select: &Select,
+        content: Content,
+        groups: Option<&[Term]>,
+    ) -> Result<()> {
         for (at, sort) in select.sorts.iter().enumerate() {
-            check_sort(sort, groups.as_deref())?;
+            check_sort(sort, groups)?;
             let mut value = if sort.path.is_empty() {
                 if !sort.breaks_ties {
                     scope.check_order(sort.term)?;
                 }
                 scope.sorted(sort.term, groups.is_some())?
             } else {
-                scope.related_value(&mut query, (at, sort), select.rows.with_deleted)?
+                scope.related_value(query, at, sort, select.rows.with_deleted)?
             };
             if content == Content::Listed {
+                // The query around this one sorts by the same values.
                 query.expr_as(value, sort_name(at));
                 value = Expr::col(sort_name(at));
             }
-            self.add_sort(&mut query, (&scope, value), select, sort)?;
+            self.add_sort(query, scope, value, select, sort)?;
         }
-        Ok(query)
+        Ok(())
     }
 
     /// Locks rows, and selects the different values that a change would give a column in them.
     pub(crate) fn preview(&self, rows: &Rows, column: usize, change: Change) -> Result<Statement> {
         let scope = self.scope(rows.shape, None);
-        let is_apart = !self.can.locks_any_query;
+        // If a query with `DISTINCT` can't take the lock, a subquery takes it.
+        let locks_itself = self.can.locks_any_query;
+        let subquery_lock = if locks_itself { None } else { Some(LockType::NoKeyUpdate) };
         let query = self
-            .matching(&scope, rows, is_apart.then_some(LockType::NoKeyUpdate))?
+            .matching(&scope, rows, subquery_lock)?
             .distinct()
             .expr(scope.change(column, change)?)
             .take();
         let select =
-            Select { for_update: !is_apart, ..Select::new(Rows::new(rows.shape, Node::Absent)) };
+            Select { for_update: locks_itself, ..Select::new(Rows::new(rows.shape, Node::Absent)) };
         Ok(self.windowed(self.writer(), &select, query))
     }
 
@@ -380,6 +396,63 @@ impl Builder {
     }
 }
 
+/// Adds the columns of a query's projection, in the form that `content` needs.
+fn add_projection(
+    query: &mut SelectStatement,
+    scope: &Scope<'_>,
+    select: &Select,
+    content: Content,
+    is_grouped: bool,
+) -> Result<()> {
+    match (content, &select.projection) {
+        (Content::Listed, _) => {
+            query.exprs(select.plain_columns().into_iter().flatten().map(|at| scope.column(at)));
+        }
+        (Content::Operand, Projection::Terms(terms)) => {
+            query.expr_as(scope.operand(terms[0], is_grouped)?, "k");
+        }
+        (_, Projection::Terms(terms)) => {
+            for &term in terms {
+                query.expr(match term.function {
+                    None if !is_grouped => scope.output(term.column),
+                    None | Some(Function::Min | Function::Max) => scope.grouped_output(term)?,
+                    _ => scope.term(term)?,
+                });
+            }
+        }
+        (_, Projection::Numbered(nodes)) => {
+            let numbers = (0_i64..).map(|number| Ok(Expr::Constant(number.into())));
+            query.exprs(scope.row()).expr(scope.cases(nodes.iter().zip(numbers), None)?);
+        }
+        (_, Projection::Extended) => {
+            query.exprs((0..scope.layout.columns.len()).map(|column| scope.output(column)));
+        }
+        (_, Projection::Row | Projection::Joined(_)) => {
+            query.exprs(scope.row());
+        }
+    }
+    Ok(())
+}
+
+/// Whether an index declares that `NULL` is the least value of a column.
+fn is_indexed_with_null_least(shape: &Shape, column: usize) -> bool {
+    let has_null_least = |part: &IndexPart| {
+        let least = if part.descending { Nulls::Last } else { Nulls::First };
+        matches!(&part.key, IndexKey::Column(name) if shape.position(name) == Some(column))
+            && part.nulls == Some(least)
+    };
+    shape.indexes().any(|index| index.parts.iter().any(has_null_least))
+}
+
+/// Whether a query may have an outer join, for its result or for a sort key in another table.
+fn has_outer_join(select: &Select) -> bool {
+    if select.sorts.iter().any(|sort| !sort.path.is_empty()) {
+        return true;
+    }
+    matches!(&select.projection, Projection::Joined(joins) if joins.iter().any(|join| join.outer))
+}
+
+/// Fails if a sort key doesn't fit the groups of its query, or its lack of groups.
 fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
     let message = match groups {
         Some(groups)
@@ -400,14 +473,18 @@ fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
     Err(Error::Unsupported(message.into()))
 }
 
+/// Marks a query's statement as one that only reads, and notes whether it may take locks.
 pub(super) fn reading(statement: Statement, select: &Select) -> Statement {
     let may_lock = select.for_update || select.may_call();
     Statement { effect: if may_lock { Effect::Locking } else { Effect::None }, ..statement }
 }
 
 /// Returns the arguments of `LIMIT` and `OFFSET`.
-pub(super) fn window(select: &Select) -> [Option<u64>; 2] {
+pub(super) fn window(select: &Select) -> Window {
     let limit = Ord::min(select.limit.unwrap_or(UNLIMITED), UNLIMITED);
     let offset = Ord::min(select.offset, UNLIMITED);
-    [select.is_limited().then_some(limit), (offset > 0).then_some(offset)]
+    Window {
+        limit: if select.is_limited() { Some(limit) } else { None },
+        offset: if offset > 0 { Some(offset) } else { None },
+    }
 }

@@ -5,7 +5,7 @@
 //! expressions that name it, and not every database allows one in `DELETE`.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use super::confine::landmarks::Landmarks;
 use super::scope::Scope;
@@ -22,41 +22,32 @@ impl Scope<'_> {
         let tokens = tokens::split(sql, self.dialect.syntax());
         let marks = Landmarks(&tokens);
         let is_name = |at: &usize| marks.is_name(*at, &name) && !tokens[*at].text.ends_with('\'');
-        let names: Vec<_> = (0..tokens.len()).filter(is_name).collect();
-        if columns.is_empty() || names.is_empty() {
+        let mentions: Vec<_> = (0..tokens.len()).filter(is_name).collect();
+        if columns.is_empty() || mentions.is_empty() {
             return Ok(sql.to_owned());
         }
-        let tables = marks.tables().into_iter().map(|(first, _)| first..=marks.end_of_name(first));
-        let tables: Vec<_> = tables.collect();
-        let is_table = |at| tables.iter().any(|name| *name.end() == at);
-        let is_bare_table = |at| is_table(at) && marks.alias(at).is_none();
-        let is_alias = |at: usize| {
-            let before = at.wrapping_sub(1 + usize::from(marks.is(at.wrapping_sub(1), "AS")));
-            let clause = enclosing(&tokens, at).find(|at| marks.is(*at, "SELECT FROM WHERE"));
-            (is_table(before) || marks.is(before, ")"))
-                && clause.is_some_and(|at| marks.is(at, "FROM"))
-        };
-        let mut hidden = BTreeSet::new();
-        for &at in names.iter().filter(|at| is_bare_table(**at) || is_alias(**at)) {
-            let query = query_around(&tokens, at);
-            if tokens[query.clone()].iter().any(|token| columns.contains(&token.start)) {
-                hidden.extend(names.iter().copied().filter(|at| query.contains(at)));
-            }
-        }
+
+        let tables = TableNames::new(marks);
         let mut text = String::new();
         let mut copied = 0;
-        for at in hidden {
+        for at in tables.shadowing_mentions(&mentions, columns) {
             let Range { mut start, end } = tokens[at].range();
-            let is_member = marks.is(at - 1, ".");
+            let is_qualified = marks.is(at - 1, ".");
             let mut keyword = "";
-            if is_bare_table(at) {
+            if tables.is_bare_table(at) {
+                // The table keeps its name, and the alias follows it.
                 start = end;
                 keyword = " AS ";
-            } else if tables.iter().any(|name| name.contains(&at)) {
+            } else if tables.contains(at) {
+                // This is a namespace, or a table that has an alias already.
                 continue;
-            } else if marks.is(at + 1, ".") || is_alias(at) {
-                start = if is_member { tokens[at - 2].start.max(copied) } else { start };
-            } else if is_member || self.shape.position(&name).is_some() {
+            } else if marks.is(at + 1, ".") || tables.is_alias(at) {
+                // The alias replaces the name, together with its namespace.
+                if is_qualified {
+                    start = tokens[at - 2].start.max(copied);
+                }
+            } else if is_qualified || self.shape.position(&name).is_some() {
+                // This is a column with the name of the table.
                 continue;
             } else {
                 return Err(Error::Unsupported(format!(
@@ -71,12 +62,67 @@ impl Scope<'_> {
     }
 }
 
+/// The names of the tables in an expression. All positions count tokens.
+struct TableNames<'a> {
+    marks: Landmarks<'a>,
+    /// The tokens of each name, with its qualifiers.
+    names: Vec<RangeInclusive<usize>>,
+}
+
+impl<'a> TableNames<'a> {
+    fn new(marks: Landmarks<'a>) -> Self {
+        let names = marks.tables().into_iter().map(|(first, _)| first..=marks.end_of_name(first));
+        Self { marks, names: names.collect() }
+    }
+
+    /// Whether a token is any part of a table's name.
+    fn contains(&self, at: usize) -> bool {
+        self.names.iter().any(|name| name.contains(&at))
+    }
+
+    /// Whether a token ends the name of a table.
+    fn is_table(&self, at: usize) -> bool {
+        self.names.iter().any(|name| *name.end() == at)
+    }
+
+    /// Whether a token ends the name of a table that has no alias.
+    fn is_bare_table(&self, at: usize) -> bool {
+        self.is_table(at) && self.marks.alias(at).is_none()
+    }
+
+    /// Whether a token is the alias of a table or a subquery in `FROM`.
+    fn is_alias(&self, at: usize) -> bool {
+        let marks = self.marks;
+        let before = at.wrapping_sub(if marks.is(at.wrapping_sub(1), "AS") { 2 } else { 1 });
+        let clause = enclosing(marks.0, at).find(|at| marks.is(*at, "SELECT FROM WHERE"));
+        (self.is_table(before) || marks.is(before, ")"))
+            && clause.is_some_and(|at| marks.is(at, "FROM"))
+    }
+
+    /// Returns the `mentions` of the outer table's name in each subquery that has a source of that
+    /// name and a placeholder at one of the byte offsets `columns`.
+    fn shadowing_mentions(&self, mentions: &[usize], columns: &[usize]) -> BTreeSet<usize> {
+        let tokens = self.marks.0;
+        let mut shadowing = BTreeSet::new();
+        for &at in mentions.iter().filter(|at| self.is_bare_table(**at) || self.is_alias(**at)) {
+            let query = query_around(tokens, at);
+            if tokens[query.clone()].iter().any(|token| columns.contains(&token.start)) {
+                shadowing.extend(mentions.iter().copied().filter(|at| query.contains(at)));
+            }
+        }
+        shadowing
+    }
+}
+
 /// Returns the positions before `at`, backwards, except those in parentheses that close before it.
 fn enclosing<'a>(tokens: &'a [Token<'_>], at: usize) -> impl Iterator<Item = usize> + 'a {
     let mut depth = 0_usize;
     (0..at).rev().filter(move |at| {
-        depth =
-            (depth + usize::from(tokens[*at].is(")"))).saturating_sub(tokens[*at].is("(").into());
+        if tokens[*at].is(")") {
+            depth += 1;
+        } else if tokens[*at].is("(") {
+            depth = depth.saturating_sub(1);
+        }
         depth == 0
     })
 }

@@ -6,7 +6,7 @@ use super::condition::balanced;
 use super::dialect::fill;
 use super::related::{equal, expose, names};
 use super::scope::Scope;
-use super::select::{Content, window};
+use super::select::{Content, Window, window};
 use super::tree::{Function, Node, Projection, Relation, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
 
@@ -14,17 +14,22 @@ impl Scope<'_> {
     /// Tests whether a related row is among `rows`. The result is never `NULL`.
     pub(super) fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
         let relation = self.builder.exact(self.shape, relation);
-        let (key, mut keys) = self.related(relation, rows)?;
-        for column in &key {
+        let (target_columns, mut keys) = self.related(relation, rows)?;
+        // A `NULL` on either side of `IN` could make its result `NULL`, so both sides exclude it.
+        for column in &target_columns {
             keys.and_where(column.clone().is_not_null());
         }
-        expose(&mut keys, key, "k");
-        let own = self.columns(relation.columns);
+        expose(&mut keys, target_columns, "k");
+
+        let columns = self.columns(relation.columns);
         if rows.reads(self.shape) {
-            keys = materialized(keys, own.len());
+            keys = materialized(keys, columns.len());
         }
-        let key = if let [only] = &own[..] { only.clone() } else { Expr::tuple(own.clone()) };
-        let tests = own.into_iter().map(Expr::is_not_null).chain([key.in_subquery(keys)]);
+        let key = match &columns[..] {
+            [only] => only.clone(),
+            _ => Expr::tuple(columns.clone()),
+        };
+        let tests = columns.into_iter().map(Expr::is_not_null).chain([key.in_subquery(keys)]);
         Ok(balanced(BinOper::And, tests.collect()))
     }
 
@@ -105,7 +110,7 @@ impl Scope<'_> {
         let sorted = extreme_as_sort(select);
         let select = sorted.as_ref().unwrap_or(select);
         let mut query = self.builder.source(select, Content::Operand)?;
-        let [limit, offset] = window(select);
+        let Window { limit, offset } = window(select);
         if let Some(limit) = limit {
             query.limit(limit);
         }

@@ -12,12 +12,13 @@ use doudou_model::declared::Type;
 use sea_query::{BinOper, Expr, ExprTrait as _};
 
 use super::builder::Builder;
+use super::condition::both;
 use super::confine::landmarks::Landmarks;
 use super::confine::reports::Reports;
 use super::confine::{Context, confine};
 use super::scope::Scope;
 use super::tokens::{self, Kind, Token, is_at};
-use super::tree::{Change, Changes, Node, Right, Term};
+use super::tree::{Change, Changes, Right, Term};
 use crate::error::{Error, Result};
 use crate::table::{Shape, Tables};
 use crate::value::Bound;
@@ -118,11 +119,11 @@ impl TenantTables {
 
     pub(crate) fn learn(&self, tables: Tables) {
         self.has_learned.store(true, Ordering::Relaxed);
-        for shape in
-            tables.shapes.iter().filter(|shape| shape.tenant().is_some() && !self.has(shape))
-        {
-            self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
-            self.has_any.store(true, Ordering::Relaxed);
+        for &shape in tables.shapes {
+            if shape.tenant().is_some() && !self.has(shape) {
+                self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
+                self.has_any.store(true, Ordering::Relaxed);
+            }
         }
     }
 }
@@ -142,10 +143,12 @@ impl Builder {
     pub(crate) fn tenant(&self, shape: &Shape) -> Result<Option<(usize, &Bound)>> {
         let Some(column) = shape.tenant() else { return Ok(None) };
         match self.reach() {
-            Reach::One(id, _) if is_exact(&shape.columns()[column].ty, id) => {
+            Reach::One(id, _) => {
+                if !is_exact(&shape.columns()[column].ty, id) {
+                    self.check_tenant(shape, column, id)?;
+                }
                 Ok(Some((column, id)))
             }
-            Reach::One(id, _) => self.check_tenant(shape, column, id).map(|()| Some((column, id))),
             Reach::All => Ok(None),
             Reach::None => Err(Error::Unsupported(format!(
                 "the rows of `{}` belong to tenants; use `db.tenant(id)`, or `db.all_tenants()`",
@@ -188,8 +191,13 @@ impl Builder {
             row.set(column, Change::To(id.clone()));
             return Ok(());
         }
+
+        // If the tenant column is the whole key, the row is a new tenant, whose id may be
+        // generated.
         let declared = &shape.columns()[column];
-        if !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default())) {
+        let is_generated_key =
+            shape.key() == [column] && (declared.auto.is_some() || declared.has_default());
+        if !is_generated_key {
             return Err(Error::Unsupported(format!(
                 "a new row of `{}` needs its tenant; use `db.tenant(id)`, or set `{}`",
                 shape.name(),
@@ -201,19 +209,12 @@ impl Builder {
 
     /// Refuses changes that would give a row to another tenant.
     pub(super) fn keep_tenant(&self, shape: &Shape, changes: &Changes) -> Result<()> {
-        match self.tenant(shape)? {
-            Some((column, id))
-                if changes.get(column).is_some() && changes.value(column) != Some(id) =>
-            {
-                Err(Error::Denied {
-                    message: format!(
-                        "the row of `{}` would belong to another tenant",
-                        shape.name()
-                    ),
-                })
-            }
-            _ => Ok(()),
+        let Some((column, id)) = self.tenant(shape)? else { return Ok(()) };
+        if changes.get(column).is_some() && changes.value(column) != Some(id) {
+            let message = format!("the row of `{}` would belong to another tenant", shape.name());
+            return Err(Error::Denied { message });
         }
+        Ok(())
     }
 
     /// Limits each of `tables` in raw SQL to the tenant, and makes each `{tenant}` an argument.
@@ -226,72 +227,114 @@ impl Builder {
         tables: &[&'static Shape],
         outer: Option<&'static Shape>,
     ) -> Result<Cow<'s, str>> {
-        let tables = tables.iter().filter(|shape| shape.tenant().is_some());
-        if (tables.clone().next().is_none() || matches!(self.reach(), Reach::All))
-            && !sql.contains(PLACEHOLDER)
-        {
+        let has_tenants = |shape: &&Shape| shape.tenant().is_some();
+        let may_need_limit = tables.iter().any(has_tenants) && !matches!(self.reach(), Reach::All);
+        if !may_need_limit && !sql.contains(PLACEHOLDER) {
             return Ok(sql.into());
         }
-        let refuse = |problem: &str| Err(Error::Unsupported(format!("`{sql:.200}` {problem}")));
+
+        let tables: Vec<_> = tables.iter().copied().filter(has_tenants).collect();
         let tokens = tokens::split(sql, self.dialect.syntax());
-        let has_placeholder =
-            tokens.iter().any(|token| sql[token.start..].starts_with(PLACEHOLDER));
-        let names = possible_tables(&tokens);
-        let tables: Vec<_> = tables.copied().collect();
-        if let Some(known) = self.tenant_tables.as_ref().filter(|_| !tables.is_empty()) {
+        if !tables.is_empty()
+            && let Some(known) = &self.tenant_tables
+        {
             known.reports.note_names(self, &tokens, &tables);
         }
-        for shape in
-            tables.iter().filter(|shape| names.contains(&self.table(shape).to_ascii_lowercase()))
-        {
-            self.keep_ids_in_sql(shape, &tokens)?;
-            if let Some((column, _)) = self.tenant(shape)?.filter(|_| !has_placeholder) {
-                let column = &shape.columns()[column].name;
-                return refuse(&format!(
-                    "uses `{}` without its tenant; add `{column} = {PLACEHOLDER}`, or use `db.all_tenants()`",
-                    shape.name()
-                ));
-            }
-        }
+
+        let has_placeholder = tokens.iter().any(|token| is_placeholder(sql, token));
+        self.check_named_tables(sql, &tokens, &tables, has_placeholder)?;
         if !has_placeholder {
             return Ok(sql.into());
         }
         let Reach::One(id, _) = self.reach() else {
-            return refuse("has `{tenant}`, and so needs `db.tenant(id)`");
+            return Err(refusal(sql, "has `{tenant}`, and so needs `db.tenant(id)`"));
         };
+
         let context = Context { builder: self, id, arguments, tables: &tables, outer };
-        let sql = &match confine(context, sql, &tokens) {
-            Ok(confined) => confined,
-            Err(problem) => {
-                return refuse(&format!(
-                    "can't be limited to its tenant: {problem}, or use `db.all_tenants()` with `?` for the id"
-                ));
-            }
-        };
-        let sql = &*self.widen_keys(sql, &tables);
-        let tokens = tokens::split(sql, self.dialect.syntax());
+        let confined = confine(context, sql, &tokens).map_err(|problem| {
+            let problem = format!(
+                "can't be limited to its tenant: {problem}, or use `db.all_tenants()` with `?` for \
+                 the id"
+            );
+            refusal(sql, &problem)
+        })?;
+        let widened = self.widen_keys(&confined, &tables);
+
+        let tokens = tokens::split(&widened, self.dialect.syntax());
         if self.dialect.syntax().has_dollar_quotes
-            && let Some(text) = numbered(sql, &tokens, arguments, id)
+            && let Some(text) = numbered(&widened, &tokens, arguments, id)
         {
             return Ok(text.into());
         }
-        let is_placeholder = |token: &Token<'_>| sql[token.start..].starts_with(PLACEHOLDER);
-        let mut text = String::with_capacity(sql.len());
-        let mut copied = 0;
-        let marks = tokens.iter().filter(|token| token.kind == Kind::Mark || is_placeholder(token));
-        for (position, token) in marks.enumerate() {
-            if is_placeholder(token) && position <= arguments.len() {
-                text.extend([&sql[copied..token.start], "? "]);
-                copied = token.start + PLACEHOLDER.len();
-                arguments.insert(position, id.clone());
-            } else if token.text != "?" {
-                return refuse(
-                    "has `{tenant}`, and so needs a plain `?` for each of its arguments",
+        let Some(text) = with_plain_marks(&widened, &tokens, arguments, id) else {
+            let problem = "has `{tenant}`, and so needs a plain `?` for each of its arguments";
+            return Err(refusal(sql, problem));
+        };
+        Ok(text.into())
+    }
+
+    /// Fails if raw SQL names one of `tables` in a way that its handle doesn't allow.
+    fn check_named_tables(
+        &self,
+        sql: &str,
+        tokens: &[Token<'_>],
+        tables: &[&Shape],
+        has_placeholder: bool,
+    ) -> Result<()> {
+        let names = possible_tables(tokens);
+        for shape in tables {
+            if !names.contains(&self.table(shape).to_ascii_lowercase()) {
+                continue;
+            }
+            self.keep_ids_in_sql(shape, tokens)?;
+            if let Some((column, _)) = self.tenant(shape)?
+                && !has_placeholder
+            {
+                let column = &shape.columns()[column].name;
+                let problem = format!(
+                    "uses `{}` without its tenant; add `{column} = {PLACEHOLDER}`, or use \
+                     `db.all_tenants()`",
+                    shape.name()
                 );
+                return Err(refusal(sql, &problem));
             }
         }
-        Ok((text + &sql[copied..]).into())
+        Ok(())
     }
+}
+
+/// Returns the error for raw SQL that has a problem.
+fn refusal(sql: &str, problem: &str) -> Error {
+    Error::Unsupported(format!("`{sql:.200}` {problem}"))
+}
+
+/// Whether a `{tenant}` starts at a token of `sql`.
+fn is_placeholder(sql: &str, token: &Token<'_>) -> bool {
+    sql[token.start..].starts_with(PLACEHOLDER)
+}
+
+/// Replaces each `{tenant}` with `?`, and inserts the id among the arguments. Returns `None` if
+/// another placeholder isn't a plain `?`, or if too few arguments precede a `{tenant}`.
+fn with_plain_marks(
+    sql: &str,
+    tokens: &[Token<'_>],
+    arguments: &mut Vec<Bound>,
+    id: &Bound,
+) -> Option<String> {
+    let mut text = String::with_capacity(sql.len());
+    let mut copied = 0;
+    let marks =
+        tokens.iter().filter(|token| token.kind == Kind::Mark || is_placeholder(sql, token));
+    for (position, token) in marks.enumerate() {
+        if is_placeholder(sql, token) && position <= arguments.len() {
+            text.extend([&sql[copied..token.start], "? "]);
+            copied = token.start + PLACEHOLDER.len();
+            arguments.insert(position, id.clone());
+        } else if token.text != "?" {
+            return None;
+        }
+    }
+    Some(text + &sql[copied..])
 }
 
 /// Numbers the placeholders, so that all copies of `t.org = {tenant}` share one argument. The server
@@ -312,6 +355,7 @@ fn numbered(
     let mut text = String::with_capacity(sql.len());
     let mut copied = 0;
     let mut numbers = 1..;
+    // The number of the argument for each qualified column that is compared with `{tenant}`.
     let mut shared = HashMap::new();
     for (at, token) in tokens.iter().enumerate() {
         let mut add_id = || {
@@ -321,7 +365,7 @@ fn numbered(
         let (length, replacement) = match token.kind {
             Kind::Escaped => (2, "?".to_owned()),
             Kind::Mark => (1, format!(" ${} ", numbers.next()?)),
-            _ if sql[token.start..].starts_with(PLACEHOLDER) => {
+            _ if is_placeholder(sql, token) => {
                 let number = match &tokens[..at] {
                     [.., table, dot, column, sign] if dot.is(".") && sign.is("=") => {
                         *shared.entry([table.text, column.text]).or_insert_with(add_id)
@@ -357,27 +401,23 @@ fn possible_tables(tokens: &[Token<'_>]) -> Vec<String> {
 }
 
 impl Scope<'_> {
-    fn tenant_node(&self) -> Result<Option<Node>> {
-        let equal = |(column, id): (usize, &Bound)| {
-            Node::Compare(Term::column(column), BinOper::Equal, Right::Value(id.clone()))
-        };
-        Ok(self.builder.tenant(self.shape)?.map(equal))
-    }
-
     /// Returns the condition for the rows of this table that a statement may use.
     pub(super) fn visible(&self, with_deleted: bool) -> Result<Option<Expr>> {
-        let tenant = self.tenant_node()?.map(|node| self.node(&node)).transpose()?;
-        Ok(self.not_deleted().filter(|_| !with_deleted).into_iter().chain(tenant).reduce(Expr::and))
+        let live = if with_deleted { None } else { self.not_deleted() };
+        let Some((column, id)) = self.builder.tenant(self.shape)? else { return Ok(live) };
+        let tenant =
+            self.compare(Term::column(column), BinOper::Equal, &Right::Value(id.clone()))?;
+        Ok(both(live, Some(tenant)))
     }
 
-    /// Like [`visible`](Self::visible) without an argument, in a join with visible rows that have a tenant.
+    /// Like [`visible`](Self::visible), for a table that is joined to the visible rows of `other`.
+    /// It compares the tenant columns of the two, and so needs no argument.
     pub(super) fn visible_beside(&self, other: &Self, with_deleted: bool) -> Result<Option<Expr>> {
-        let tenant = self.builder.tenant(self.shape)?.map(|(column, _)| {
-            self.column(column)
-                .eq(other
-                    .column(other.shape.tenant().expect("a shared table folds no tenant's row")))
-        });
-        Ok(self.not_deleted().filter(|_| !with_deleted).into_iter().chain(tenant).reduce(Expr::and))
+        let live = if with_deleted { None } else { self.not_deleted() };
+        let Some((column, _)) = self.builder.tenant(self.shape)? else { return Ok(live) };
+        let other_column = other.shape.tenant().expect("a shared table folds no tenant's row");
+        let same_tenant = self.column(column).eq(other.column(other_column));
+        Ok(both(live, Some(same_tenant)))
     }
 
     /// Returns a raw SQL condition. Only its subqueries can reach the rows of other tenants.
@@ -385,8 +425,11 @@ impl Scope<'_> {
         if self.builder.is_stand_in {
             super::stand_in::warn(sql, self.builder.view.as_deref());
         }
+
         let mut tables = self.shape.domain.shapes.to_vec();
-        self.builder.tenant_tables.iter().for_each(|known| tables.extend(known.all().iter()));
+        if let Some(known) = &self.builder.tenant_tables {
+            tables.extend(known.all().iter());
+        }
         let has_subquery = || {
             tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))
         };
@@ -395,6 +438,7 @@ impl Scope<'_> {
         } else {
             tables.clear();
         }
+
         let mut values = values.to_vec();
         let sql = self.builder.bind_tenant(sql, &mut values, &tables, Some(self.shape))?;
         if !values.is_empty() {

@@ -21,11 +21,13 @@ pub(crate) fn split(sql: &str, syntax: Syntax) -> Vec<Token<'_>> {
 
 /// Returns whether a statement selects all columns of a table.
 pub(crate) fn has_star(tokens: &[Token<'_>]) -> bool {
-    let is_product = |next: usize| !is_at(tokens, next, "FROM , ; )") && next < tokens.len();
-    is_at(tokens, 0, "TABLE")
-        || (0..tokens.len()).any(|at| {
-            tokens[at].text == "*" && !is_product(at + 1) && !is_at(tokens, at.wrapping_sub(1), "(")
-        })
+    let is_all_columns = |at: usize| {
+        // An operand follows the `*` of a product, and a parenthesis precedes that of `count(*)`.
+        tokens[at].text == "*"
+            && (at + 1 == tokens.len() || is_at(tokens, at + 1, "FROM , ; )"))
+            && !is_at(tokens, at.wrapping_sub(1), "(")
+    };
+    is_at(tokens, 0, "TABLE") || (0..tokens.len()).any(is_all_columns)
 }
 
 /// Returns whether a statement changes rows, by itself or in a `WITH`, or calls a procedure.
@@ -44,22 +46,26 @@ pub(crate) fn writes(tokens: &[Token<'_>]) -> bool {
 pub(super) fn require_query(sql: &str, syntax: Syntax) -> Result<()> {
     let mut tokens = split(sql, syntax);
     while tokens.pop_if(|last| last.is(";")).is_some() {}
-    let is = |at, words| is_at(&tokens, at, words);
-    let is_advisory = |at: usize| tokens[at].name().is_some_and(|name| name.contains("_advisory_"));
-    let has_effect = |at| {
-        is(at, "; INTO")
-            || is(at, "FOR") && is(at + 1, "UPDATE SHARE NO KEY")
-            || is(at, "SHARE") && is(at + 1, "MODE")
-            || is(at + 1, "(")
-                && (is(at, "GET_LOCK RELEASE_LOCK NEXTVAL SETVAL") || is_advisory(at))
-    };
-    if is(0, "SELECT WITH VALUES TABLE (") && !writes(&tokens) && !(0..tokens.len()).any(has_effect)
-    {
+    let is_query = is_at(&tokens, 0, "SELECT WITH VALUES TABLE (");
+    if is_query && !writes(&tokens) && !(0..tokens.len()).any(|at| has_effect(&tokens, at)) {
         return Ok(());
     }
     Err(Error::Unsupported(format!(
         "`{sql:.200}` may write or take locks, and `replica()` only reads; run it on the `Db` itself"
     )))
+}
+
+/// Whether a token begins a part of a query that does more than read: a further statement, `INTO`,
+/// a locking clause, or a call that changes a lock or a sequence.
+fn has_effect(tokens: &[Token<'_>], at: usize) -> bool {
+    let is = |at, words| is_at(tokens, at, words);
+    let locks_rows =
+        is(at, "FOR") && is(at + 1, "UPDATE SHARE NO KEY") || is(at, "SHARE") && is(at + 1, "MODE");
+    if locks_rows || is(at, "; INTO") {
+        return true;
+    }
+    let is_advisory = || tokens[at].name().is_some_and(|name| name.contains("_advisory_"));
+    is(at + 1, "(") && (is(at, "GET_LOCK RELEASE_LOCK NEXTVAL SETVAL") || is_advisory())
 }
 
 /// Returns the error for a statement whose placeholders do not match its arguments.
@@ -99,8 +105,12 @@ pub(crate) fn condition(
     syntax: Syntax,
     mut values: impl Iterator<Item = Expr>,
 ) -> Result<Expr> {
-    // The line break ends a comment, and the parenthesis shows whether any other token is open.
-    let closed = format!("{sql}{})", if sql.contains(['-', '#']) { "\n" } else { "" });
+    // The line break ends a comment. The added parenthesis is a token only if no quote or comment
+    // is left open.
+    let line_break = if sql.contains(['-', '#']) { "\n" } else { "" };
+    let closed = format!("{sql}{line_break})");
+
+    // The parts are the values, and the pieces of SQL between them.
     let mut parts = Vec::new();
     let mut text = String::new();
     let mut depth = 1;
@@ -109,12 +119,15 @@ pub(crate) fn condition(
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
         let is_end = depth == 0 && token.range().end == closed.len();
         if token.kind == Kind::Escaped {
+            // `??` stands for one `?`.
             text += &closed[start..=token.start];
             start = token.range().end;
         } else if is_end || token.kind == Kind::Mark {
             text += &closed[start..token.start];
-            let own = Some(text.trim_matches(' ')).filter(|text| !text.is_empty());
-            parts.extend(own.map(|text| Expr::cust(text.to_owned())));
+            let piece = text.trim_matches(' ');
+            if !piece.is_empty() {
+                parts.push(Expr::cust(piece.to_owned()));
+            }
             parts.extend(values.next());
             text = String::new();
             start = token.range().end;

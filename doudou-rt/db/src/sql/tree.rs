@@ -116,8 +116,10 @@ impl Path {
 
     /// Returns the relations in order, or `None` if there are too many.
     pub(crate) fn relations(&self) -> Option<Vec<Relation>> {
-        let steps = self.steps.iter().rev().flatten();
-        (self.length <= Self::MAX_STEPS).then(|| steps.map(|step| step.relation()).collect())
+        if self.length > Self::MAX_STEPS {
+            return None;
+        }
+        Some(self.steps.iter().rev().flatten().map(|step| step.relation()).collect())
     }
 }
 
@@ -155,14 +157,15 @@ pub(crate) enum Node {
 }
 
 impl Node {
+    /// Joins two conditions with `AND` or `OR`. An omitted one leaves only the other.
     pub(crate) fn combine(self, operator: BinOper, other: Self) -> Self {
         match (self, other) {
             (Self::Absent, node) | (node, Self::Absent) => node,
             (Self::Constant(true), node) if operator == BinOper::And => node,
             (Self::Constant(false), node) if operator == BinOper::Or => node,
-            (Self::List(own, mut nodes), node) if own == operator => {
+            (Self::List(list_operator, mut nodes), node) if list_operator == operator => {
                 nodes.push(node);
-                Self::List(own, nodes)
+                Self::List(operator, nodes)
             }
             (left, right) => Self::List(operator, vec![left, right]),
         }
@@ -230,7 +233,9 @@ impl Node {
     /// Returns whether a term is certain to be `NULL` in all matching rows, or in none.
     pub(crate) fn settles_null(&self, term: Term) -> bool {
         match self {
-            Self::Compare(own, ..) | Self::In(own, _) | Self::IsNull(own, _) => *own == term,
+            Self::Compare(tested, ..) | Self::In(tested, _) | Self::IsNull(tested, _) => {
+                *tested == term
+            }
             Self::List(BinOper::And, nodes) => nodes.iter().any(|node| node.settles_null(term)),
             _ => false,
         }
@@ -273,7 +278,11 @@ impl Rows {
 
     /// Returns whether it has optional conditions, and nothing else that restricts the rows.
     pub(crate) fn is_omitted(&self) -> bool {
-        matches!((&self.node, self.has_omitted), (Node::Absent, _) | (Node::Constant(true), true))
+        match self.node {
+            Node::Absent => true,
+            Node::Constant(true) => self.has_omitted,
+            _ => false,
+        }
     }
 
     /// Matches the rows that have `values` in `columns`. Without columns, it matches none.
@@ -473,8 +482,10 @@ impl Select {
     }
 
     pub(crate) fn is_nullable(&self, column: usize) -> bool {
-        let of_table = || self.rows.shape.columns()[column].nullable;
-        self.formula(column).map_or_else(of_table, |formula| formula.is_nullable)
+        match self.formula(column) {
+            Some(formula) => formula.is_nullable,
+            None => self.rows.shape.columns()[column].nullable,
+        }
     }
 
     /// Adds a term to the result, which then no longer has whole rows.
@@ -489,8 +500,10 @@ impl Select {
     pub(crate) fn plain_columns(&self) -> Option<Vec<usize>> {
         let width = self.rows.shape.columns().len();
         let Projection::Terms(terms) = &self.projection else { return Some((0..width).collect()) };
-        let plain =
-            |term: &Term| (term.function.is_none() && term.column < width).then_some(term.column);
+        let plain = |term: &Term| match term.function {
+            None if term.column < width => Some(term.column),
+            _ => None,
+        };
         terms.iter().map(plain).collect()
     }
 
@@ -513,7 +526,8 @@ impl Select {
     pub(crate) fn groups(&self) -> Option<Vec<Term>> {
         let Projection::Terms(terms) = &self.projection else { return None };
         let groups: Vec<Term> = terms.iter().copied().filter(|term| !term.is_aggregate()).collect();
-        (groups.len() < terms.len() || self.having.is_some()).then_some(groups)
+        let has_aggregate = groups.len() < terms.len();
+        if has_aggregate || self.having.is_some() { Some(groups) } else { None }
     }
 
     /// Returns the sort order, made unique by appending the key or the groups.
@@ -522,16 +536,18 @@ impl Select {
     pub(crate) fn total_order(&self) -> Vec<Sort> {
         let groups = self.groups();
         let key = if groups.is_some() { &[] } else { self.rows.shape.key() };
+        let unique_terms =
+            groups.into_iter().flatten().chain(key.iter().copied().map(Term::column));
         let descending = self.sorts.last().is_some_and(|sort| sort.descending);
-        let rest = groups
-            .into_iter()
-            .flatten()
-            .chain(key.iter().copied().map(Term::column))
-            .map(|term| Sort { breaks_ties: true, ..Sort::new(term, descending) });
+        let tie_breakers =
+            unique_terms.map(|term| Sort { breaks_ties: true, ..Sort::new(term, descending) });
+
         let mut sorts: Vec<Sort> = Vec::new();
-        for sort in self.sorts.iter().copied().chain(rest) {
+        for sort in self.sorts.iter().copied().chain(tie_breakers) {
+            // With a path, a term belongs to another table, so an equal term is no repetition.
             let is_same = |earlier: &Sort| earlier.term == sort.term && earlier.path.is_empty();
-            if !sort.path.is_empty() || !sorts.iter().any(is_same) {
+            let is_repeated = sort.path.is_empty() && sorts.iter().any(is_same);
+            if !is_repeated {
                 sorts.push(sort);
             }
         }

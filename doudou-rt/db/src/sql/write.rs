@@ -8,6 +8,7 @@ use sqlx::SqlSafeStr as _;
 
 use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
+use super::formula::NamedColumns;
 use super::scope::Scope;
 use super::shortcut::Shortcut;
 use super::tree::{Change, Changes, Rows};
@@ -131,7 +132,9 @@ impl Builder {
             for (column, change) in &row.0 {
                 // A formula without columns as inputs needs no old row.
                 let reads_row = match change {
-                    Change::Computed(formula) => !scope.inputs(formula, false).is_empty(),
+                    Change::Computed(formula) => {
+                        !scope.inputs(formula, NamedColumns::Ignored).is_empty()
+                    }
                     other => other.reads_row(),
                 };
                 if reads_row {
@@ -240,7 +243,8 @@ impl Builder {
         self.keep_tenant(rows.shape, changes)?;
         self.keep_ids(rows.shape, changes)?;
         // A shard's column can't be set to an argument, even if that is its present value.
-        let shard_column = self.shard_column(rows.shape).filter(|_| !self.spans_shards(rows.shape));
+        let shard_column =
+            if self.spans_shards(rows.shape) { None } else { self.shard_column(rows.shape) };
         let scope = self.scope(rows.shape, None).written();
 
         // The changes are ordered by position, so one pass adds the `on_update` columns among them.
@@ -275,8 +279,11 @@ impl Builder {
 
         // An outline describes only assignments of an argument or of the database's clock.
         let is_cacheable = !reads_row && !keeps_times;
-        let outline =
-            Outline::update(&scope, rows, &assignments, returning).filter(|_| is_cacheable);
+        let outline = if is_cacheable {
+            Outline::update(&scope, rows, &assignments, returning)
+        } else {
+            None
+        };
         self.cached(outline, || {
             let mut query = Query::update();
             query.table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
@@ -366,7 +373,7 @@ fn order_reads_first(
     for (reader, change) in &changes.0 {
         let columns = match change {
             Change::From(term) => vec![term.column],
-            Change::Computed(formula) => scope.inputs(formula, true),
+            Change::Computed(formula) => scope.inputs(formula, NamedColumns::Included),
             _ => continue,
         };
         reads.extend(columns.into_iter().map(|column| (*reader, column)));

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::landmarks::Role;
+use super::landmarks::{ClauseSpan, Role};
 use super::names::{Column, MAX_DEPTH, Names, Operand};
 
 const NO_TOKENS: Range<usize> = 0..0;
@@ -98,8 +98,8 @@ impl Names<'_> {
             return Some(Extent { end, filtered: NO_TOKENS });
         }
         if let Some(target) = merge_target
-            && let Some([on, end]) = marks.merge_condition(target.first)
-            && on == at
+            && let Some(ClauseSpan { keyword, end }) = marks.merge_condition(target.first)
+            && keyword == at
         {
             // The `ON` of a `MERGE` filters only its target.
             return Some(Extent { end, filtered: target.first..target.first + 1 });

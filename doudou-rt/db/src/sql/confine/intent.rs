@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::conditions::{Clause, Predicate};
 use super::landmarks::Role;
+use super::lists::Assignment;
 use super::names::{Column, Names, Operand, RESPELLING};
 use crate::sql::tokens::Kind;
 use crate::table::Shape;
@@ -35,6 +36,7 @@ struct Reached {
     ignores_keys: bool,
 }
 
+/// The conditions and the arguments of a statement.
 pub(super) struct Intent<'a> {
     pub(super) names: &'a Names<'a>,
     clauses: Vec<Clause>,
@@ -65,6 +67,7 @@ impl<'a> Intent<'a> {
     /// Returns the other tenants that `sql` names for a column, if they can be written as literals.
     pub(super) fn others(&self, column: &Column, sql: &str) -> Option<Vec<String>> {
         let tokens = self.names.marks.0;
+        // Within a function such as `UNHEX`, a literal isn't the id itself.
         if !matches!(self.id, Bound::Integer(_)) && tokens.iter().any(|token| token.is(RESPELLING))
         {
             return None;
@@ -81,24 +84,27 @@ impl<'a> Intent<'a> {
         reached.others.iter().map(literal).collect()
     }
 
+    /// Returns the fewest tenants that any clause, or its definition, limits a column to.
     fn of_column(&self, column: &Column, reached: &mut Reached) -> Tenants {
         let source = &self.names.sources[column.source];
         if let Some(known) = reached.columns.get(column) {
             return *known;
         }
-        if matches!(source.role, Role::Inserted | Role::Other)
-            || source.shape.is_some() && source.columns.is_some()
-        {
+        let renames_columns = source.shape.is_some() && source.columns.is_some();
+        if matches!(source.role, Role::Inserted | Role::Other) || renames_columns {
             return Tenants::All;
         }
+
+        // A cycle of equalities that comes back to this column proves nothing.
         reached.columns.insert(column.clone(), Tenants::All);
-        let mut least = Tenants::All;
-        if source.role == Role::Outer && self.names.is_tenant(column) {
-            least = Tenants::Own;
+        let mut least = if source.role == Role::Outer && self.names.is_tenant(column) {
+            Tenants::Own
         } else if source.body.is_some() {
-            least = self
-                .of_operands(&self.names.origins(&[Operand::Column(column.clone(), 0)]), reached);
-        }
+            let origins = self.names.origins(&[Operand::Column(column.clone(), 0)]);
+            self.of_operands(&origins, reached)
+        } else {
+            Tenants::All
+        };
         for clause in &self.clauses {
             if clause.query == source.query && clause.filtered.contains(&source.first) {
                 least = least.min(self.of_predicate(&clause.predicate, column, reached));
@@ -108,96 +114,125 @@ impl<'a> Intent<'a> {
         least
     }
 
+    /// Returns the tenants that a predicate limits the column `wanted` to.
     fn of_predicate(
         &self,
         predicate: &Predicate,
         wanted: &Column,
         reached: &mut Reached,
     ) -> Tenants {
-        let found = match predicate {
+        match predicate {
             Predicate::All(parts) => {
-                parts.iter().map(|part| self.of_predicate(part, wanted, reached)).min()
+                let limits = parts.iter().map(|part| self.of_predicate(part, wanted, reached));
+                limits.min().unwrap_or(Tenants::All)
             }
-            Predicate::Any(parts) => {
-                let is_missing = |part: &Predicate| match part {
-                    Predicate::Missing(source) => *source == wanted.source,
-                    _ => false,
-                };
-                let present = parts.iter().filter(|(part, _)| !is_missing(part));
-                let all: Vec<_> =
-                    present.map(|(part, _)| self.of_predicate(part, wanted, reached)).collect();
-                let has_own = parts.iter().any(|(_, tokens)| {
-                    tokens.clone().any(|at| self.names.marks.is_placeholder(at))
-                });
-                Some(union(&all, has_own).max(Tenants::Own))
-            }
+            Predicate::Any(alternatives) => self.of_alternatives(alternatives, wanted, reached),
             Predicate::Equal { column, is_bare: true, operands, .. } if column == wanted => {
-                Some(self.of_operands(operands, reached))
+                self.of_operands(operands, reached)
             }
+            // A join by a key gives a row the tenant of its partner.
             Predicate::Equal { column, is_bare: true, operands, .. }
                 if !reached.ignores_keys
                     && column.source == wanted.source
                     && self.names.is_tenant(wanted) =>
             {
-                self.partners(column, operands).map(|tenants| self.of_operands(&tenants, reached))
+                match self.partners(column, operands) {
+                    Some(tenant_columns) => self.of_operands(&tenant_columns, reached),
+                    None => Tenants::All,
+                }
             }
-            _ => None,
-        };
-        found.unwrap_or(Tenants::All)
+            _ => Tenants::All,
+        }
     }
 
+    /// Implements [`Self::of_predicate`] for the alternatives of an `OR`.
+    fn of_alternatives(
+        &self,
+        alternatives: &[(Predicate, Range<usize>)],
+        wanted: &Column,
+        reached: &mut Reached,
+    ) -> Tenants {
+        let mut limits = Vec::new();
+        for (alternative, _) in alternatives {
+            // Where an outer join has found no row, there is no tenant to limit.
+            let is_missing =
+                matches!(alternative, Predicate::Missing(source) if *source == wanted.source);
+            if !is_missing {
+                limits.push(self.of_predicate(alternative, wanted, reached));
+            }
+        }
+
+        let mut tokens = alternatives.iter().flat_map(|(_, tokens)| tokens.clone());
+        let has_placeholder = tokens.any(|at| self.names.marks.is_placeholder(at));
+        union(&limits, has_placeholder).max(Tenants::Own)
+    }
+
+    /// Returns the tenants that a value can stand for if it equals one of the operands.
     fn of_operands(&self, operands: &[Operand], reached: &mut Reached) -> Tenants {
-        let all: Vec<_> = operands
-            .iter()
-            .map(|operand| match operand {
-                Operand::Column(column, _) => self.of_column(column, reached).max(Tenants::Own),
+        let mut limits = Vec::with_capacity(operands.len());
+        let mut has_placeholder = false;
+        for operand in operands {
+            match operand {
+                Operand::Column(column, _) => {
+                    limits.push(self.of_column(column, reached).max(Tenants::Own));
+                }
                 Operand::Other(tokens) => {
                     let tenants = self.of_value(tokens);
                     if matches!(tenants, Tenants::Named | Tenants::Argument) {
                         reached.others.push(tokens.clone());
                     }
-                    tenants
+                    has_placeholder |= self.names.marks.is_placeholder(tokens.start);
+                    limits.push(tenants);
                 }
-            })
-            .collect();
-        let is_own = |operand: &Operand| match operand {
-            Operand::Other(tokens) => self.names.marks.is_placeholder(tokens.start),
-            _ => false,
-        };
-        union(&all, operands.iter().any(is_own))
+            }
+        }
+        union(&limits, has_placeholder)
     }
 
+    /// Returns the tenants that an expression other than a column can stand for.
     fn of_value(&self, range: &Range<usize>) -> Tenants {
         let marks = self.names.marks;
+        let start = range.start;
         let is_literal = |at: usize| {
             // A database may take any text for the number 0.
             marks.0[at].text.ends_with('\'')
                 || marks.is_number(at) && matches!(self.id, Bound::Integer(_))
         };
-        match (range.len(), self.arguments.get(&range.start).copied()) {
-            (3, _) if marks.is_placeholder(range.start) => Tenants::Stated,
-            (1, Some(Bound::Null)) => Tenants::Own,
-            (1, Some(id)) if id.to_tagged()[1..] == self.id.to_tagged()[1..] => Tenants::Own,
-            (1, Some(Bound::Text(_) | Bound::Uuid(_) | Bound::Bytes(_))) => Tenants::Argument,
-            (1, Some(_)) if matches!(self.id, Bound::Integer(_)) => Tenants::Argument,
-            (1, _) if marks.is(range.start, "NULL") => Tenants::Own,
-            (1, _) if is_literal(range.start) => Tenants::Named,
-            (2, _) if marks.is(range.start, "- X UUID") && is_literal(range.start + 1) => {
-                Tenants::Named
-            }
+        match range.len() {
+            1 if let Some(argument) = self.arguments.get(&start) => self.of_argument(argument),
+            1 if marks.is(start, "NULL") => Tenants::Own,
+            1 if is_literal(start) => Tenants::Named,
+            // A literal with a prefix: `-1`, `X'…'` or `UUID '…'`.
+            2 if marks.is(start, "- X UUID") && is_literal(start + 1) => Tenants::Named,
+            3 if marks.is_placeholder(start) => Tenants::Stated,
+            _ => Tenants::All,
+        }
+    }
+
+    /// Returns the tenants that the value of a placeholder can stand for.
+    fn of_argument(&self, argument: &Bound) -> Tenants {
+        match argument {
+            Bound::Null => Tenants::Own,
+            // The first character is the tag of the type, so `7` and `"7"` are the same id here.
+            _ if argument.to_tagged()[1..] == self.id.to_tagged()[1..] => Tenants::Own,
+            Bound::Text(_) | Bound::Uuid(_) | Bound::Bytes(_) => Tenants::Argument,
+            _ if matches!(self.id, Bound::Integer(_)) => Tenants::Argument,
             _ => Tenants::All,
         }
     }
 
     /// Returns the tenant columns beside the operands, if each of them identifies the same row as `key`.
     fn partners(&self, key: &Column, operands: &[Operand]) -> Option<Vec<Operand>> {
-        let own = self.identified(key);
-        let partner = |operand| {
-            let Operand::Column(other, at) = operand else { return None };
-            self.identified(&other).iter().find(|shape| own.contains(shape))?;
-            Some(Operand::Column(self.names.tenant(other.source)?, at))
-        };
-        self.names.origins(operands).into_iter().map(partner).collect()
+        let key_tables = self.identified(key);
+        let mut tenant_columns = Vec::new();
+        for origin in self.names.origins(operands) {
+            let Operand::Column(other, at) = origin else { return None };
+            if !self.identified(&other).iter().any(|table| key_tables.contains(table)) {
+                return None;
+            }
+            tenant_columns.push(Operand::Column(self.names.tenant(other.source)?, at));
+        }
+        Some(tenant_columns)
     }
 
     /// Returns the tables in which a column's value is the primary key of a row of the same tenant.
@@ -206,18 +241,26 @@ impl<'a> Intent<'a> {
         let is_key = |shape: &Shape, name: &str| {
             !shape.table().is_view && shape.position(name).is_some_and(|at| shape.key() == [at])
         };
-        let mut found: Vec<_> = is_key(shape, name).then_some(shape).into_iter().collect();
+
+        let mut tables = Vec::new();
+        if is_key(shape, name) {
+            tables.push(std::ptr::from_ref(shape));
+        }
         for key in shape.table().foreign_keys.iter().filter(|key| !key.is_virtual) {
-            let Some(at) = key.columns.iter().position(|own| own.eq_ignore_ascii_case(name)) else {
+            let Some(at) = key.columns.iter().position(|column| column.eq_ignore_ascii_case(name))
+            else {
                 continue;
             };
-            found.extend(shape.domain.shapes.iter().copied().filter(|parent| {
-                parent.is_parent_of(key)
+            for &parent in shape.domain.shapes {
+                if parent.is_parent_of(key)
                     && is_key(parent, &key.references[at])
                     && shape.stays_within_tenant(key, parent)
-            }));
+                {
+                    tables.push(std::ptr::from_ref(parent));
+                }
+            }
         }
-        found.into_iter().map(std::ptr::from_ref).collect()
+        tables
     }
 
     /// Whether the operands are the handle's tenant once the statement is confined.
@@ -237,7 +280,6 @@ impl<'a> Intent<'a> {
     /// Returns the columns in a predicate that ask for no more than the handle's tenant, with their
     /// tokens.
     fn agreeing(&self, predicate: &Predicate, query: &Range<usize>) -> Vec<(Column, usize)> {
-        let marks = self.names.marks;
         match predicate {
             Predicate::All(parts) => {
                 parts.iter().flat_map(|part| self.agreeing(part, query)).collect()
@@ -245,69 +287,99 @@ impl<'a> Intent<'a> {
             Predicate::Equal { column, at, operands, .. } if self.become_own(operands) => {
                 vec![(column.clone(), *at)]
             }
-            Predicate::Any(parts) => {
-                let each: Vec<_> =
-                    parts.iter().map(|(part, _)| self.agreeing(part, query)).collect();
-                // After a full join, either side may have the tenant.
-                let is_full = marks.outermost(query.clone()).any(|at| marks.is(at, "FULL"));
-                let is_in_each = |column: &Column| {
-                    each.iter().all(|own| {
-                        own.iter()
-                            .any(|(own, _)| own == column || is_full && self.names.is_tenant(own))
-                    })
-                };
-                let mut found = Vec::new();
-                for (own, (_, tokens)) in each.iter().zip(parts) {
-                    // `org = {tenant} AND a OR b` lacks parentheses, but `org = {tenant} OR b` asks for more.
-                    let is_slip = marks.split(tokens.clone(), "AND").len() > 1;
-                    found.extend(
-                        own.iter().filter(|(column, _)| is_slip || is_in_each(column)).cloned(),
-                    );
-                }
-                found
-            }
+            Predicate::Any(alternatives) => self.agreeing_in_alternatives(alternatives, query),
             _ => Vec::new(),
         }
     }
 
+    /// Implements [`Self::agreeing`] for the alternatives of an `OR`.
+    fn agreeing_in_alternatives(
+        &self,
+        alternatives: &[(Predicate, Range<usize>)],
+        query: &Range<usize>,
+    ) -> Vec<(Column, usize)> {
+        let marks = self.names.marks;
+        let by_alternative: Vec<_> =
+            alternatives.iter().map(|(alternative, _)| self.agreeing(alternative, query)).collect();
+        // After a full join, either side may have the tenant.
+        let has_full_join = marks.outermost(query.clone()).any(|at| marks.is(at, "FULL"));
+        let is_in_each = |column: &Column| {
+            let stands_for_it =
+                |other: &Column| other == column || has_full_join && self.names.is_tenant(other);
+            by_alternative
+                .iter()
+                .all(|columns| columns.iter().any(|(other, _)| stands_for_it(other)))
+        };
+
+        let mut agreeing = Vec::new();
+        for (columns, (_, tokens)) in by_alternative.iter().zip(alternatives) {
+            // `org = {tenant} AND a OR b` only lacks parentheses, but `org = {tenant} OR b` asks
+            // for more.
+            let lacks_parentheses = marks.split(tokens.clone(), "AND").len() > 1;
+            for (column, at) in columns {
+                if lacks_parentheses || is_in_each(column) {
+                    agreeing.push((column.clone(), *at));
+                }
+            }
+        }
+        agreeing
+    }
+
     /// Whether the tenant's condition for a column would override one that the statement has.
     pub(super) fn would_override(&self, tenant: &Column) -> bool {
-        const OPERATORS: &str = "= == <=> <> != < <= > >=";
         let names = self.names;
-        let marks = names.marks;
         let agreeing: Vec<_> = self
             .clauses
             .iter()
             .flat_map(|clause| self.agreeing(&clause.predicate, &clause.query))
             .collect();
-        let assignments = marks.assignments();
-        let compares = |at: usize| {
-            marks.is(at, OPERATORS) && assignments.iter().all(|[target, _]| target.end != at)
-        };
-        let is_tested = |at: usize| {
-            let before = at.wrapping_sub(if marks.follows(at, ".") { 3 } else { 1 });
-            let is_in_clause = self
-                .clauses
-                .iter()
-                .any(|clause| clause.tokens.contains(&at) && clause.query == names.query(at));
-            let is_compared = compares(before)
-                || compares(at + 1)
-                || marks.is(before, "CASE")
-                || marks.is(at + 1, "IN IS NOT BETWEEN LIKE");
-            let tests_presence = marks.is(at + 1, "IS")
-                && (2..4).any(|step| marks.is(at + step, "NULL"))
-                && marks.0.iter().any(|token| token.is("LEFT RIGHT FULL"));
-            !tests_presence
-                && (is_in_clause
-                    || is_compared && names.sources[tenant.source].role != Role::Inserted)
-        };
-        (0..marks.0.len()).any(|at| {
-            let Some(column) = names.column(at).filter(|_| is_tested(at)) else { return false };
+        let assignments = names.marks.assignments();
+        let role = names.sources[tenant.source].role;
+
+        (0..names.marks.0.len()).any(|at| {
+            let Some(column) = names.column(at) else { return false };
+            if !self.is_tested(at, role, &assignments) {
+                return false;
+            }
             let origins = names.origins(&[Operand::Column(column.clone(), at)]);
-            origins.iter().any(|origin| matches!(origin, Operand::Column(own, _) if own == tenant))
+            let may_be_tenant = origins
+                .iter()
+                .any(|origin| matches!(origin, Operand::Column(other, _) if other == tenant));
+            may_be_tenant
                 && self.tenants(&column) > Tenants::Own
                 && !agreeing.contains(&(column, at))
         })
+    }
+
+    /// Whether the statement tests the value of the column whose name ends at `at`. `role` is that
+    /// of the table whose tenant is in question.
+    fn is_tested(&self, at: usize, role: Role, assignments: &[Assignment]) -> bool {
+        let marks = self.names.marks;
+        // With an outer join, `IS [NOT] NULL` only asks whether a row was found.
+        let tests_presence = marks.is(at + 1, "IS")
+            && (2..4).any(|step| marks.is(at + step, "NULL"))
+            && marks.0.iter().any(|token| token.is("LEFT RIGHT FULL"));
+        if tests_presence {
+            return false;
+        }
+
+        let is_around =
+            |clause: &Clause| clause.tokens.contains(&at) && clause.query == self.names.query(at);
+        if self.clauses.iter().any(is_around) {
+            return true;
+        }
+
+        // The `=` of an assignment compares nothing.
+        let compares = |operator: usize| {
+            marks.is(operator, "= == <=> <> != < <= > >=")
+                && assignments.iter().all(|assignment| assignment.target.end != operator)
+        };
+        let before_name = at.wrapping_sub(if marks.follows(at, ".") { 3 } else { 1 });
+        let is_compared = compares(before_name)
+            || compares(at + 1)
+            || marks.is(before_name, "CASE")
+            || marks.is(at + 1, "IN IS NOT BETWEEN LIKE");
+        is_compared && role != Role::Inserted
     }
 
     /// Whether the statement may write another tenant's id to a tenant column.
@@ -318,33 +390,36 @@ impl<'a> Intent<'a> {
         if marks.is(source.query.start, "SELECT") {
             return false;
         }
-        let is_target = |at: usize| {
+
+        let is_tenant_column = |at: usize| {
             names.column(at).as_ref() == Some(tenant)
                 && (marks.follows(at, ".") || marks.is_target(source.first))
         };
-        let assigned =
-            marks.assignments().into_iter().flat_map(|[left, right]| names.pairs(left, &right));
-        let mut values: Vec<_> = assigned
-            .filter(|(left, _)| is_target(left.end - 1))
-            .map(|(_, values)| values)
-            .collect();
+        let mut written = Vec::new();
+        for Assignment { target, value } in marks.assignments() {
+            for (column, operands) in names.pairs(target, &value) {
+                if is_tenant_column(column.end - 1) {
+                    written.push(operands);
+                }
+            }
+        }
+        // In the column list of an insert, every second token is a comma.
         if source.role == Role::Inserted
             && let Some(list) = &source.columns
             && let Some(part) =
                 list.clone().step_by(2).position(|at| marks.is_name(at, &tenant.name))
         {
-            values.push(names.operands(list.end + 1..source.query.end, Some(part)));
+            written.push(names.operands(list.end + 1..source.query.end, Some(part)));
         }
-        !values.iter().all(|operands| self.become_own(operands))
+        written.iter().any(|operands| !self.become_own(operands))
     }
 }
 
 /// Combines alternatives. An argument that is an alternative to `{tenant}` is another tenant on purpose.
-fn union(all: &[Tenants], has_placeholder: bool) -> Tenants {
-    match all.iter().copied().max() {
-        Some(Tenants::Argument) if has_placeholder && all.contains(&Tenants::Stated) => {
-            Tenants::Named
-        }
-        most => most.unwrap_or(Tenants::All),
+fn union(alternatives: &[Tenants], has_placeholder: bool) -> Tenants {
+    let widest = alternatives.iter().copied().max().unwrap_or(Tenants::All);
+    if widest == Tenants::Argument && has_placeholder && alternatives.contains(&Tenants::Stated) {
+        return Tenants::Named;
     }
+    widest
 }

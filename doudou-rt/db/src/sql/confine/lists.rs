@@ -4,11 +4,20 @@ use std::ops::Range;
 
 use super::landmarks::Landmarks;
 
+/// The tokens on the two sides of the `=` of an assignment.
+pub(super) struct Assignment {
+    pub(super) target: Range<usize>,
+    pub(super) value: Range<usize>,
+}
+
 impl Landmarks<'_> {
     /// Returns the tokens within the parentheses or brackets that open at `at`.
     pub(super) fn inside(self, at: usize) -> Option<Range<usize>> {
-        let end = self.is(at, "( [").then(|| self.siblings(at).last())??;
-        self.is(end, ") ]").then_some(at + 1..end)
+        if !self.is(at, "( [") {
+            return None;
+        }
+        let end = self.siblings(at).last()?;
+        if self.is(end, ") ]") { Some(at + 1..end) } else { None }
     }
 
     /// Returns the positions that are neither in parentheses nor in a `CASE`.
@@ -34,16 +43,24 @@ impl Landmarks<'_> {
     pub(super) fn split(self, range: Range<usize>, separators: &str) -> Vec<Range<usize>> {
         let mut parts = Vec::new();
         let Range { mut start, end } = range;
-        let mut is_between = false;
+        let mut is_in_between = false;
         for at in self.outermost(range) {
-            is_between |= self.is(at, "BETWEEN");
-            let text = self.0[at].text;
-            if self.is_keyword(at, separators)
-                && !(self.is(at, "AND") && std::mem::take(&mut is_between))
-                && (!self.is(at, "| &") || self.follows(at, text) || self.is(at + 1, text))
-            {
-                parts.push(std::mem::replace(&mut start, at + 1)..at);
+            is_in_between |= self.is(at, "BETWEEN");
+            if !self.is_keyword(at, separators) {
+                continue;
             }
+            // The `AND` of `BETWEEN … AND …` separates no conditions.
+            if is_in_between && self.is(at, "AND") {
+                is_in_between = false;
+                continue;
+            }
+            // `||` and `&&` are two tokens each. A single `|` or `&` is a bitwise operator.
+            let text = self.0[at].text;
+            if self.is(at, "| &") && !self.follows(at, text) && !self.is(at + 1, text) {
+                continue;
+            }
+            parts.push(start..at);
+            start = at + 1;
         }
         parts.push(start..end);
         parts.retain(|part| !part.is_empty());
@@ -85,7 +102,7 @@ impl Landmarks<'_> {
         for part in self.split(query, "UNION INTERSECT EXCEPT") {
             let is_write = self.is(part.start, "INSERT UPDATE DELETE");
             let keywords = if is_write { "RETURNING" } else { "SELECT VALUES" };
-            let Some(mut at) = self.outermost(part).find(|at| self.is(*at, keywords)) else {
+            let Some(at) = self.outermost(part).find(|at| self.is(*at, keywords)) else {
                 rows.push(Vec::new());
                 continue;
             };
@@ -96,27 +113,39 @@ impl Landmarks<'_> {
                     self.split(at + 1..end, ",").into_iter().map(|row| self.inside(row.start));
                 rows.extend(lists.map(|list| self.split(list.unwrap_or_default(), ",")));
             } else {
-                at += usize::from(self.is(at + 1, "DISTINCT ALL"));
-                at = self.inside(at + 2).filter(|_| self.is(at + 1, "ON")).map_or(at, |on| on.end);
-                rows.push(self.split(at + 1..end, ","));
+                rows.push(self.split(self.first_result(at)..end, ","));
             }
         }
         rows
     }
 
-    /// Returns the two sides of each assignment.
-    pub(super) fn assignments(self) -> Vec<[Range<usize>; 2]> {
-        let starts = |at: &usize| self.is_keyword(*at, "SET") || self.is_duplicate_update(*at);
-        let list = |start: usize| {
-            let ends = |at: &usize| self.is_end(*at) || self.is(*at, "FROM WHERE WHEN");
-            let end = self.outermost(start..self.0.len()).find(ends).unwrap_or(self.0.len());
-            self.split(start + 1..end, ",")
-        };
-        let sides = |item: Range<usize>| {
-            let sign = item.clone().find(|at| self.is(*at, "="))?;
-            Some([item.start..sign, sign + 1..item.end])
-        };
-        (0..self.0.len()).filter(starts).flat_map(list).filter_map(sides).collect()
+    /// Returns the start of the first result column after the `SELECT` or `RETURNING` at `keyword`.
+    /// It skips `ALL`, `DISTINCT` and `DISTINCT ON (…)`.
+    fn first_result(self, keyword: usize) -> usize {
+        let next = if self.is(keyword + 1, "DISTINCT ALL") { keyword + 2 } else { keyword + 1 };
+        if self.is(next, "ON")
+            && let Some(list) = self.inside(next + 1)
+        {
+            return list.end + 1;
+        }
+        next
+    }
+
+    /// Returns the assignments after each `SET` and `ON DUPLICATE KEY UPDATE`.
+    pub(super) fn assignments(self) -> Vec<Assignment> {
+        let starts_list = |at: &usize| self.is_keyword(*at, "SET") || self.is_duplicate_update(*at);
+        let ends_list = |at: &usize| self.is_end(*at) || self.is(*at, "FROM WHERE WHEN");
+
+        let mut assignments = Vec::new();
+        for start in (0..self.0.len()).filter(starts_list) {
+            let end = self.outermost(start..self.0.len()).find(ends_list).unwrap_or(self.0.len());
+            for item in self.split(start + 1..end, ",") {
+                let Some(sign) = item.clone().find(|at| self.is(*at, "=")) else { continue };
+                assignments
+                    .push(Assignment { target: item.start..sign, value: sign + 1..item.end });
+            }
+        }
+        assignments
     }
 
     /// Returns the tokens of the tables whose rows must pass an `ON` or a `USING`, in the query that
@@ -126,22 +155,28 @@ impl Landmarks<'_> {
         let encloses =
             |at: &usize| self.inside(*at).is_some_and(|range| range.contains(&condition));
         let start = (start..condition).rfind(encloses).unwrap_or(start);
+
+        // If another condition stands between the last join and this one, the joins are nested.
         let mut depth = 0;
         let join = (start..condition).rfind(|&at| {
             depth += i32::from(self.is(at, ")")) - i32::from(self.is(at, "("));
             depth == 0 && self.is_keyword(at, "JOIN STRAIGHT_JOIN ON USING")
         });
         let Some(join) = join.filter(|at| !self.is(*at, "ON USING")) else { return 0..0 };
+
         let words = (start..join)
             .rev()
             .take_while(|at| self.is(*at, "LEFT RIGHT FULL CROSS NATURAL OUTER INNER"));
-        match ["LEFT", "RIGHT", "FULL CROSS NATURAL"]
-            .map(|list| words.clone().any(|at| self.is(at, list)))
-        {
-            [false, false, false] => start..condition,
-            [true, false, false] => join..condition,
-            [false, true, false] => start..join,
-            _ => 0..0,
+        let has_word = |list: &str| words.clone().any(|at| self.is(at, list));
+        if has_word("FULL CROSS NATURAL") {
+            return 0..0;
+        }
+        // An outer join keeps all rows of the side that it names, and filters only the other.
+        match (has_word("LEFT"), has_word("RIGHT")) {
+            (false, false) => start..condition,
+            (true, false) => join..condition,
+            (false, true) => start..join,
+            (true, true) => 0..0,
         }
     }
 }

@@ -26,6 +26,15 @@ pub(crate) struct Reports {
     pub(crate) has_new_name: AtomicBool,
 }
 
+/// A view in the database that has no struct.
+struct UndeclaredView<'a> {
+    name: &'a str,
+    /// Whether the account may not see its definition, so that it may read any table.
+    is_hidden: bool,
+    /// The tables and views that its definition names.
+    sources: Vec<String>,
+}
+
 /// Adds a text to a set, and returns whether it did.
 fn add(set: &RwLock<BTreeSet<String>>, text: &str) -> bool {
     set.read().is_ok_and(|set| set.len() < CAPACITY && !set.contains(text))
@@ -57,18 +66,21 @@ impl Reports {
         views: &[(String, String)],
         tables: &[&Shape],
     ) {
-        let views = views.iter().filter(|(name, _)| !is_declared(builder, tables, name));
-        let mut views: Vec<_> = views
-            .map(|(name, sql)| {
-                (name, sql.is_empty(), table_names(&tokens::split(sql, builder.dialect.syntax())))
-            })
-            .collect();
+        let mut undeclared = Vec::new();
+        for (name, sql) in views {
+            if !is_declared(builder, tables, name) {
+                let sources = table_names(&tokens::split(sql, builder.dialect.syntax()));
+                undeclared.push(UndeclaredView { name, is_hidden: sql.is_empty(), sources });
+            }
+        }
+
+        // A view can read a table through other views, so the readers of each are searched too.
         let mut pending: Vec<_> = tables.iter().map(|shape| builder.table(shape)).collect();
         while let Some(table) = pending.pop().map(|name| name.to_ascii_lowercase()) {
             let readers =
-                views.extract_if(.., |(_, is_hidden, read)| *is_hidden || read.contains(&table));
-            for (view, is_hidden, _) in readers {
-                pending.push(view.clone());
+                undeclared.extract_if(.., |view| view.is_hidden || view.sources.contains(&table));
+            for UndeclaredView { name: view, is_hidden, .. } in readers {
+                pending.push(view.to_owned());
                 let cause = if is_hidden {
                     "has a definition that this account can't read".to_owned()
                 } else {
@@ -87,6 +99,7 @@ impl Reports {
     }
 }
 
+/// Returns the names that a statement uses as tables, in lower case and without qualifiers.
 fn table_names(tokens: &[Token<'_>]) -> Vec<String> {
     let marks = Landmarks(tokens);
     marks.tables().into_iter().filter_map(|(at, _)| tokens[marks.end_of_name(at)].name()).collect()

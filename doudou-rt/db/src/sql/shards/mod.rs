@@ -4,7 +4,7 @@ mod widen;
 
 use std::sync::{Mutex, PoisonError};
 
-use doudou_model::declared::{ForeignKey, TableName};
+use doudou_model::declared::TableName;
 use sea_query::{Expr, ExprTrait as _};
 use sqlx::SqlSafeStr as _;
 
@@ -27,7 +27,8 @@ impl Builder {
     /// Returns the tenant column of a table that is sharded by it.
     #[inline]
     pub(crate) fn shard_column(&self, shape: &Shape) -> Option<usize> {
-        shape.tenant().filter(|_| self.is_spread(shape))
+        let column = shape.tenant()?;
+        if self.is_spread(shape) { Some(column) } else { None }
     }
 
     /// Whether a statement on a table may reach the shards of all tenants.
@@ -52,10 +53,14 @@ impl Builder {
         if self.spans_shards(source) { relation.with_tenant(source) } else { relation }
     }
 
-    /// Returns the `auto` or UUID column of such a key, if `rows` set it. They all set the same columns.
+    /// Returns the `auto` or UUID column of a key that [may repeat](Self::may_repeat_keys), if
+    /// `rows` set it. They all set the same columns.
     #[inline]
     pub(crate) fn imported_id(&self, shape: &Shape, rows: &[Changes]) -> Option<usize> {
-        let row = rows.first().filter(|_| self.may_repeat_keys(shape))?;
+        let row = rows.first()?;
+        if !self.may_repeat_keys(shape) {
+            return None;
+        }
         let is_set_id = |at: &usize| {
             (shape.columns()[*at].auto.is_some() || shape.table().has_uuid_key())
                 && row.get(*at).is_some()
@@ -82,7 +87,7 @@ impl Builder {
     /// Refuses a tenant's own value for an `auto` column. No index spans the shards, so only the
     /// sequence keeps a tenant from taking the id of another one's row.
     pub(super) fn keep_ids(&self, shape: &Shape, changes: &Changes) -> Result<()> {
-        self.refuse_ids(shape, &|at| changes.0.iter().any(|(own, _)| *own == at))
+        self.refuse_ids(shape, &|at| changes.0.iter().any(|(column, _)| *column == at))
     }
 
     /// Like [`Self::keep_ids`], for raw SQL that names the table.
@@ -90,43 +95,58 @@ impl Builder {
         self.refuse_ids(shape, &|at| may_assign(tokens, &shape.columns()[at].name))
     }
 
+    /// Implements [`Self::keep_ids`]. `is_set` tests the position of a column.
     #[inline]
     fn refuse_ids(&self, shape: &Shape, is_set: &dyn Fn(usize) -> bool) -> Result<()> {
         if self.shard_column(shape).is_none() || self.spans_shards(shape) {
             return Ok(());
         }
-        let mut columns = shape.columns().iter().enumerate();
-        columns.find(|(at, column)| column.auto.is_some() && !column.is_tenant && is_set(*at)).map_or(Ok(()), |(_, id)| {
-            Err(Error::Unsupported(format!(
-                "`{}` is distributed, so only a generated `{}` is unique across tenants; leave it \
-                 out, or import the row with `db.all_tenants()`",
-                shape.name(),
-                id.name
-            )))
-        })
+        for (at, column) in shape.columns().iter().enumerate() {
+            if column.auto.is_some() && !column.is_tenant && is_set(at) {
+                return Err(Error::Unsupported(format!(
+                    "`{}` is distributed, so only a generated `{}` is unique across tenants; leave \
+                     it out, or import the row with `db.all_tenants()`",
+                    shape.name(),
+                    column.name
+                )));
+            }
+        }
+        Ok(())
     }
 }
 
 /// Returns whether raw SQL may set a column of this name, in any table.
 fn may_assign(tokens: &[Token<'_>], column: &str) -> bool {
-    let is_column =
-        |token: &Token<'_>| token.name().is_some_and(|name| name.eq_ignore_ascii_case(column));
     let has_set = tokens.iter().any(|token| token.is("SET"));
-    (0..tokens.len()).any(|at| {
+    tokens.iter().enumerate().any(|(at, token)| {
         let rest = &tokens[at + 1..];
-        if tokens[at].is("INSERT") {
-            // Without a list of columns, an insert sets all of them.
-            let is_head = |token: &&Token<'_>| !token.is("VALUES SELECT WITH TABLE");
-            let mut head = rest.iter().take_while(is_head);
-            return head.clone().any(is_column) || !head.any(|token| token.is(")"));
+        if token.is("INSERT") {
+            return insert_may_set(rest, column);
         }
-        // The target of an assignment is a name, or a list of names in parentheses.
-        let end = rest.iter().position(|token| !is_at(rest, 0, "(") || token.is(")"));
-        has_set
-            && tokens[at].is("SET ,")
-            && end
-                .is_some_and(|end| is_at(rest, end + 1, "=") && rest[..=end].iter().any(is_column))
+        has_set && token.is("SET ,") && starts_with_assignment(rest, column)
     })
+}
+
+/// Whether an insert may set a column. `rest` has the tokens after `INSERT`.
+fn insert_may_set(rest: &[Token<'_>], column: &str) -> bool {
+    let is_head = |token: &&Token<'_>| !token.is("VALUES SELECT WITH TABLE");
+    let mut head = rest.iter().take_while(is_head);
+    // Without a list of columns, an insert sets all of them.
+    let has_list = head.clone().any(|token| token.is(")"));
+    !has_list || head.any(|token| is_named(token, column))
+}
+
+/// Whether tokens start with an assignment to a column.
+fn starts_with_assignment(tokens: &[Token<'_>], column: &str) -> bool {
+    // The target is a name, or a list of names in parentheses.
+    let target_end =
+        if is_at(tokens, 0, "(") { tokens.iter().position(|token| token.is(")")) } else { Some(0) };
+    let Some(end) = target_end else { return false };
+    is_at(tokens, end + 1, "=") && tokens[..=end].iter().any(|token| is_named(token, column))
+}
+
+fn is_named(token: &Token<'_>, name: &str) -> bool {
+    token.name().is_some_and(|written| written.eq_ignore_ascii_case(name))
 }
 
 impl Relation {
@@ -134,31 +154,30 @@ impl Relation {
     /// rows of several tenants that have the same id.
     pub(crate) fn with_tenant(self, source: &Shape) -> Self {
         let Self { columns, target, target_columns } = self;
-        let refers = |child: &Shape, columns: &[usize], parent: &Shape| {
-            let names = || {
-                child
-                    .tenant()
-                    .into_iter()
-                    .chain(columns.iter().copied())
-                    .map(|at| &child.columns()[at].name)
-            };
-            let is_wider =
-                |key: &ForeignKey| parent.is_parent_of(key) && key.columns.iter().eq(names());
-            child.table().foreign_keys.iter().any(is_wider)
+        let (Some(source_tenant), Some(target_tenant)) = (source.tenant(), target.tenant()) else {
+            return self;
         };
-        match (source.tenant(), target.tenant()) {
-            (Some(own), Some(theirs))
-                if refers(source, columns, target) || refers(target, target_columns, source) =>
-            {
-                Self {
-                    columns: prefixed(own, columns),
-                    target,
-                    target_columns: prefixed(theirs, target_columns),
-                }
-            }
-            _ => self,
+        // The relation may follow its foreign key in either direction.
+        let stays_within_tenant = refers_with_tenant(source, columns, target)
+            || refers_with_tenant(target, target_columns, source);
+        if !stays_within_tenant {
+            return self;
+        }
+        Self {
+            columns: prefixed(source_tenant, columns),
+            target,
+            target_columns: prefixed(target_tenant, target_columns),
         }
     }
+}
+
+/// Whether `child` has a foreign key to `parent` that consists of its tenant column and `columns`.
+fn refers_with_tenant(child: &Shape, columns: &[usize], parent: &Shape) -> bool {
+    child.table().foreign_keys.iter().any(|key| {
+        let positions = child.tenant().into_iter().chain(columns.iter().copied());
+        let names = positions.map(|at| &child.columns()[at].name);
+        parent.is_parent_of(key) && key.columns.iter().eq(names)
+    })
 }
 
 /// Returns `first` followed by `rest`. Each distinct list is allocated once.
@@ -190,7 +209,9 @@ impl Scope<'_> {
 
     /// Returns the condition that lets each shard join two tables for all of its tenants.
     pub(super) fn in_shard_of(&self, other: &Self) -> Option<Expr> {
-        self.builder.spans_shards(self.shape).then_some(())?;
+        if !self.builder.spans_shards(self.shape) {
+            return None;
+        }
         let tenant = |scope: &Self| scope.qualified(&[scope.shape.tenant()?]).pop();
         Some(tenant(self)?.eq(tenant(other)?))
     }

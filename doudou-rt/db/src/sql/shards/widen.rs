@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use super::is_named;
 use crate::sql::builder::Builder;
 use crate::sql::tokens::{self, Token, is_at};
 use crate::table::Shape;
@@ -15,6 +16,31 @@ const AFTER_GROUPS: &str = "HAVING WINDOW ORDER LIMIT OFFSET FETCH FOR UNION INT
 const AFTER_TABLE: &str = "WHERE GROUP JOIN INNER LEFT RIGHT FULL CROSS NATURAL ON USING \
                            TABLESAMPLE ,";
 
+/// The list of `ON CONFLICT (…)` or `GROUP BY`. In its tokens, inner parentheses are one token.
+struct KeyList<'t> {
+    clause: Clause,
+    items: Vec<Token<'t>>,
+    /// The tokens between `INSERT` or `SELECT` and the clause.
+    head: Vec<Token<'t>>,
+    /// The position of `INTO` or `FROM` in `head`. The result columns precede it.
+    sources_start: usize,
+}
+
+#[derive(Clone, Copy)]
+enum Clause {
+    OnConflict,
+    GroupBy,
+}
+
+/// One use of a table in a statement.
+#[derive(Clone, Copy)]
+struct TableUse<'t> {
+    /// The keyword or comma before the table.
+    opener: Token<'t>,
+    /// Its alias, or else its name.
+    alias: Token<'t>,
+}
+
 impl Builder {
     /// Completes each `ON CONFLICT (key)`, and each `GROUP BY` with a primary key, of a sharded table.
     pub(crate) fn widen_keys<'s>(&self, sql: &'s str, tables: &[&Shape]) -> Cow<'s, str> {
@@ -22,38 +48,21 @@ impl Builder {
         if !self.is_distributed() {
             return widened;
         }
+
         let tokens = tokens::split(sql, self.dialect.syntax());
-        let is = |at, words| is_at(&tokens, at, words);
+        // Going backwards, an insertion doesn't move the tokens that are still to come.
         for at in (2..tokens.len()).rev() {
-            let is_conflict = is(at - 2, "ON") && is(at - 1, "CONFLICT") && is(at, "(");
-            if !(is_conflict || is(at - 1, "GROUP") && is(at, "BY") && !is(at + 1, "ALL DISTINCT"))
-            {
-                continue;
-            }
-            let mut head = level(
-                tokens[..at - 1].iter().rev(),
-                [")", "("],
-                if is_conflict { "INSERT" } else { "SELECT" },
-            );
-            head.reverse();
-            let list = level(tokens[at + 1..].iter(), ["(", ")"], AFTER_GROUPS);
-            let start = head.iter().position(|token| token.is("INTO FROM")).unwrap_or(head.len());
-            let (results, sources) = head.split_at(start);
+            let Some(list) = KeyList::after(&tokens, at) else { continue };
             for shape in tables {
                 let Some(tenant) = self.shard_column(shape) else { continue };
-                let name = |column: usize| &*shape.columns()[column].name;
-                let column = self.dialect.quote(name(tenant));
-                for (opener, alias) in self.uses(shape, sources, &tokens) {
-                    let has = |column: &usize| lists(&list, results, alias, name(*column));
-                    let addition = if has(&tenant) {
+                let column = self.dialect.quote(&shape.columns()[tenant].name);
+                for used in self.uses(shape, &list.head[list.sources_start..], &tokens) {
+                    if !list.lacks_tenant(shape, tenant, used) {
                         continue;
-                    } else if is_conflict && opener.is("INTO") {
-                        format!("{column}, ")
-                    } else if !is_conflict && !shape.key().is_empty() && shape.key().iter().all(has)
-                    {
-                        format!(" {}.{column},", alias.text)
-                    } else {
-                        continue;
+                    }
+                    let addition = match list.clause {
+                        Clause::OnConflict => format!("{column}, "),
+                        Clause::GroupBy => format!(" {}.{column},", used.alias.text),
                     };
                     widened.to_mut().insert_str(tokens[at].range().end, &addition);
                 }
@@ -62,41 +71,108 @@ impl Builder {
         widened
     }
 
-    /// Returns the word before each use of a table in `sources`, and the name that it has there.
+    /// Returns each use of a table in `sources`, which are a part of `statement`.
     fn uses<'t>(
         &self,
         shape: &Shape,
         sources: &[Token<'t>],
-        all: &[Token<'_>],
-    ) -> Vec<(Token<'t>, Token<'t>)> {
+        statement: &[Token<'_>],
+    ) -> Vec<TableUse<'t>> {
         let table = self.full_name(shape);
-        let is_shadowed = (1..all.len()).any(|at| {
-            is_named(&all[at], &table.name)
-                && all[at - 1].is("WITH RECURSIVE ,")
-                && (is_at(all, at + 1, "(")
-                    || is_at(all, at + 1, "AS") && is_at(all, at + 2, "( NOT MATERIALIZED"))
-        });
-        let found = |at: usize| {
+        let is_shadowed = has_cte(statement, &table.name);
+
+        let mut uses = Vec::new();
+        for at in 0..sources.len() {
             let (opener, rest) = match (&sources[at..], &table.namespace) {
-                ([opener, schema, dot, rest @ ..], Some(own))
-                    if dot.is(".") && is_named(schema, own) =>
+                ([opener, schema, dot, rest @ ..], Some(namespace))
+                    if dot.is(".") && is_named(schema, namespace) =>
                 {
                     (opener, rest)
                 }
                 ([opener, rest @ ..], None) if !is_shadowed => (opener, rest),
-                _ => return None,
+                _ => continue,
             };
-            let name = rest.first().filter(|name| is_named(name, &table.name))?;
-            let alias = rest.get(1 + usize::from(is_at(rest, 1, "AS")));
-            (opener.is("INTO FROM JOIN ,") && !is_at(rest, 1, "."))
-                .then(|| (*opener, *alias.filter(|word| !word.is(AFTER_TABLE)).unwrap_or(name)))
-        };
-        (0..sources.len()).filter_map(found).collect()
+            let Some(name) = rest.first() else { continue };
+            if !opener.is("INTO FROM JOIN ,") || !is_named(name, &table.name) || is_at(rest, 1, ".")
+            {
+                continue;
+            }
+
+            let alias_at = if is_at(rest, 1, "AS") { 2 } else { 1 };
+            let alias = match rest.get(alias_at) {
+                Some(word) if !word.is(AFTER_TABLE) => word,
+                _ => name,
+            };
+            uses.push(TableUse { opener: *opener, alias: *alias });
+        }
+        uses
     }
 }
 
-fn is_named(token: &Token<'_>, name: &str) -> bool {
-    token.name().is_some_and(|own| own.eq_ignore_ascii_case(name))
+impl<'t> KeyList<'t> {
+    /// Reads the list that follows the token at `at`, if that is the parenthesis of `ON CONFLICT (`
+    /// or the `BY` of `GROUP BY`. `at` must be at least 2.
+    fn after(tokens: &[Token<'t>], at: usize) -> Option<Self> {
+        let is = |at, words| is_at(tokens, at, words);
+        let (clause, keyword) = if is(at - 2, "ON") && is(at - 1, "CONFLICT") && is(at, "(") {
+            (Clause::OnConflict, "INSERT")
+        } else if is(at - 1, "GROUP") && is(at, "BY") && !is(at + 1, "ALL DISTINCT") {
+            (Clause::GroupBy, "SELECT")
+        } else {
+            return None;
+        };
+
+        // The head is read backwards, so `)` opens a parenthesis.
+        let mut head = level(tokens[..at - 1].iter().rev(), [")", "("], keyword);
+        head.reverse();
+        let sources_start =
+            head.iter().position(|token| token.is("INTO FROM")).unwrap_or(head.len());
+        let items = level(tokens[at + 1..].iter(), ["(", ")"], AFTER_GROUPS);
+        Some(Self { clause, items, head, sources_start })
+    }
+
+    /// Whether the list stands for a key of a table, but lacks its column at the position `tenant`.
+    fn lacks_tenant(&self, shape: &Shape, tenant: usize, used: TableUse<'_>) -> bool {
+        let has = |column: &usize| self.has_column(used.alias, &shape.columns()[*column].name);
+        if has(&tenant) {
+            return false;
+        }
+        match self.clause {
+            Clause::OnConflict => used.opener.is("INTO"),
+            Clause::GroupBy => !shape.key().is_empty() && shape.key().iter().all(has),
+        }
+    }
+
+    /// Whether an item is a column of the table `alias`, or that column's number in the result.
+    fn has_column(&self, alias: Token<'_>, column: &str) -> bool {
+        self.items.split(|token| token.is(",")).any(|item| {
+            match self.numbered_result(item).unwrap_or(item) {
+                [name] => is_named(name, column),
+                [table, dot, name] => {
+                    dot.is(".") && table.name() == alias.name() && is_named(name, column)
+                }
+                _ => false,
+            }
+        })
+    }
+
+    /// Returns the result column, without its alias, that an item such as `2` stands for.
+    fn numbered_result(&self, item: &[Token<'_>]) -> Option<&[Token<'t>]> {
+        let [number] = item else { return None };
+        let at = number.text.parse::<usize>().ok()?.checked_sub(1)?;
+        let result = self.head[..self.sources_start].split(|token| token.is(",")).nth(at)?;
+        result.split(|token| token.is("AS")).next()
+    }
+}
+
+/// Whether a statement may define a common table expression with this name.
+fn has_cte(tokens: &[Token<'_>], name: &str) -> bool {
+    (1..tokens.len()).any(|at| {
+        is_named(&tokens[at], name)
+            && tokens[at - 1].is("WITH RECURSIVE ,")
+            && (is_at(tokens, at + 1, "(")
+                || is_at(tokens, at + 1, "AS") && is_at(tokens, at + 2, "( NOT MATERIALIZED"))
+    })
 }
 
 /// Returns the tokens up to one of `ends` or the enclosing bracket. Inner brackets become one token.
@@ -106,31 +182,15 @@ fn level<'a, 't: 'a>(
     ends: &str,
 ) -> Vec<Token<'t>> {
     let mut depth = 0;
-    let mut own = Vec::new();
+    let mut outermost = Vec::new();
     for token in tokens {
         depth += i32::from(token.is(open)) - i32::from(token.is(close));
         if depth < 0 || depth == 0 && token.is(ends) {
             break;
         }
-        own.extend((depth == 0).then_some(*token));
-    }
-    own
-}
-
-/// Whether an item of `list` is a column of the table `alias`, or its position among `results`.
-fn lists(list: &[Token<'_>], results: &[Token<'_>], alias: Token<'_>, column: &str) -> bool {
-    list.split(|token| token.is(",")).any(|item| {
-        let result = || {
-            let [position] = item else { return None };
-            let at = position.text.parse::<usize>().ok()?.checked_sub(1)?;
-            results.split(|token| token.is(",")).nth(at)?.split(|token| token.is("AS")).next()
-        };
-        match result().unwrap_or(item) {
-            [name] => is_named(name, column),
-            [table, dot, name] => {
-                dot.is(".") && table.name() == alias.name() && is_named(name, column)
-            }
-            _ => false,
+        if depth == 0 {
+            outermost.push(*token);
         }
-    })
+    }
+    outermost
 }

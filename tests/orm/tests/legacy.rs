@@ -99,6 +99,27 @@ async fn a_delete_writes_a_flag_and_times() {
 }
 
 #[tokio::test]
+async fn upsert_many_clears_the_time_of_deletion_only_in_the_rows_that_it_restores() {
+    let (urls, _guard) = crate::all_urls().await;
+    for url in urls {
+        let db = Db::connect(&url).await.unwrap();
+        db.sync(TABLES).await.unwrap();
+        for rows in [[(1, false), (2, true)], [(3, true), (4, false)]] {
+            for (id, _) in rows {
+                db.insert(article::New { id }).await.unwrap();
+                db.delete::<Article>(id).await.unwrap();
+            }
+            let rows = rows.map(|(id, is_del)| {
+                Insert::new([article::ID.set(id), article::IS_DEL.set(is_del)])
+            });
+            for stored in db.upsert_many(rows, article::unique::PRIMARY).await.unwrap() {
+                assert_eq!(stored.deleted_on != 0, stored.is_del, "{stored:?}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_delete_that_copies_the_id_ends_the_logins_of_an_account() {
     let db = Db::test(TABLES).await;
     let sessions =

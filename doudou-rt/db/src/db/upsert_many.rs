@@ -115,14 +115,15 @@ impl Db {
 
 /// Returns the number of leading upserts that can share their statements. It is at least 1.
 fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
-    let Upsert { columns, changes, .. } = &upserts[0];
+    let first = &upserts[0];
     // A key can have up to five spellings.
-    let arguments_per_row = (changes.0.len() + 2) * (5 * columns.len() + 1);
+    let arguments_per_row = (first.changes.0.len() + 2) * (5 * first.columns.len() + 1);
     let max_rows = MAX_ROWS.min(max_arguments / arguments_per_row);
 
     let mut keys = HashSet::new();
     for upsert in upserts.iter().take(max_rows) {
-        if !upsert.can_share_statements() {
+        // A row that is restored changes more columns than one that stays deleted.
+        if !upsert.can_share_statements() || !upsert.changed_columns().eq(first.changed_columns()) {
             break;
         }
         let key: Vec<_> = upsert.values.iter().map(Bound::to_tagged).collect();
@@ -143,6 +144,11 @@ impl Upsert {
             && !self.values.contains(&Bound::Null)
     }
 
+    /// Returns the positions of the columns that the upsert sets in an existing row.
+    fn changed_columns(&self) -> impl Iterator<Item = usize> {
+        self.changes.0.iter().map(|(column, _)| *column)
+    }
+
     /// Returns the condition that a row has the upsert's values in its index.
     fn key(&self) -> Node {
         Rows::by(self.shape, &self.columns, self.values.clone()).node
@@ -156,7 +162,8 @@ fn rows_of(upserts: &[&Upsert]) -> Rows {
     Rows { with_deleted: among.with_deleted, ..Rows::among(shape, columns, &keys) }
 }
 
-/// Returns the changes that give each row the values of its upsert.
+/// Returns the changes that give each row the values of its upsert. All upserts must change the
+/// same columns.
 fn changes_of(upserts: &[&Upsert]) -> Changes {
     let first = &upserts[0].changes;
     let mut merged = Vec::with_capacity(first.0.len());

@@ -165,15 +165,22 @@ fn hide_keyword(text: &str) -> String {
     let mut parts = text.split(KEYWORD);
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let value_end = match part.strip_prefix('\'') {
-            // The value includes both of its quotes.
-            Some(quoted) => quoted.find("' ").map(|length| length + 2),
-            None => part.find(URL_ENDS),
-        };
-        let end = value_end.unwrap_or(part.len());
-        out.extend([KEYWORD, HIDDEN, &part[end..]]);
+        let length = keyword_value_length(part).unwrap_or(part.len());
+        out.extend([KEYWORD, HIDDEN, &part[length..]]);
     }
     out
+}
+
+/// Returns the length of the value at the start of a text, with its quotes, or `None` if it reaches
+/// the end. As in libpq, a quote or a space after a backslash belongs to the value.
+fn keyword_value_length(text: &str) -> Option<usize> {
+    let is_unescaped = |position: &usize| !text[..*position].ends_with('\\');
+    if text.starts_with('\'') {
+        let mut quotes = text.match_indices("' ").map(|(position, _)| position);
+        let closing = quotes.find(|position| *position > 0 && is_unescaped(position))?;
+        return Some(closing + 1);
+    }
+    text.match_indices(URL_ENDS).map(|(position, _)| position).find(is_unescaped)
 }
 
 /// Hides the secret parameters of the URL at the start of a text.
@@ -311,6 +318,9 @@ mod tests {
         for (text, hidden) in [
             ("host=h password=p user=u", "host=h password=*** user=u"),
             ("host=h password='a b' user=u", "host=h password=*** user=u"),
+            (r"host=h password='a\' b' user=u", "host=h password=*** user=u"),
+            (r"host=h password=a\ b user=u", "host=h password=*** user=u"),
+            ("host=h password=' a' user=u", "host=h password=*** user=u"),
             ("at postgres://u:a/b@host/db now", "at postgres://u:***@host/db now"),
             ("mysql://u:12/b?@c@a:1,b:2", "mysql://u:***@a:1,b:2"),
             ("postgres://h/db?password=p&user=u x", "postgres://h/db?password=***&user=u x"),

@@ -20,31 +20,46 @@ pub const DEFAULT_URL: &str = "sqlite://users.db?mode=rwc";
 /// A setting is invalid, the database is unavailable, or updating its tables would lose data.
 pub async fn from_env() -> db::Result<Db> {
     // A malformed `.env` must not lead to the default database.
-    let url = config::try_var("DATABASE_URL")
-        .map_err(|error| db::Error::Config(format!("{:?}", doudou_rt::Error::from(error))))?
-        .filter(|url| !url.is_empty());
-    let var = |name: &str| config::var(name).filter(|value| !value.is_empty());
-    let default_url = || var("DB_HOST").is_none().then(|| DEFAULT_URL.to_owned());
-    let options = match (url, var("DB_URL").or_else(default_url)) {
-        (None, Some(url)) => Options::from_variables(|name| match name {
+    let database_url = config::try_var("DATABASE_URL")
+        .map_err(|error| db::Error::Config(format!("{:?}", doudou_rt::Error::from(error))))?;
+    let has_database_url = database_url.is_some_and(|url| !url.is_empty());
+
+    let mut options = match fallback_url() {
+        Some(url) if !has_database_url => Options::from_variables(|name| match name {
             "DATABASE_URL" => Some(url.clone()),
             _ => var(name),
         }),
         _ => Options::from_env(),
-    };
-    let options = options.map(|mut options| {
-        // The example also creates its tables in a release build.
-        if var("DB_SYNC").is_none() {
-            options.sync = SyncMode::Apply;
-        }
-        options
-    });
-    async { connect(options?).await }.await.map_err(|error| match error {
+    }
+    .map_err(with_hint)?;
+    // The example also creates its tables in a release build.
+    if var("DB_SYNC").is_none() {
+        options.sync = SyncMode::Apply;
+    }
+    connect(options).await.map_err(with_hint)
+}
+
+/// Returns the URL to use without a `DATABASE_URL`, or `None` if `DB_HOST` selects the database.
+fn fallback_url() -> Option<String> {
+    if let Some(url) = var("DB_URL") {
+        return Some(url);
+    }
+    if var("DB_HOST").is_some() { None } else { Some(DEFAULT_URL.to_owned()) }
+}
+
+/// Reads a variable. An empty one counts as unset.
+fn var(name: &str) -> Option<String> {
+    config::var(name).filter(|value| !value.is_empty())
+}
+
+/// Names the variables that select the database, if the error may come from them.
+fn with_hint(error: db::Error) -> db::Error {
+    match error {
         db::Error::Config(_) | db::Error::Connection(_) => db::Error::Config(format!(
             "{error}\nDATABASE_URL or DB_URL selects the database; the default is {DEFAULT_URL}"
         )),
         other => other,
-    })
+    }
 }
 
 /// Connects, syncs the tables, and adds five users if there never were any.

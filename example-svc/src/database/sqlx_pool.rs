@@ -32,13 +32,17 @@ pub enum OpenError {
 /// The URL is invalid, or the file cannot be used.
 pub async fn open(url: &str) -> Result<SqlitePool, OpenError> {
     let not_sqlite = || OpenError::Url(sqlx::Error::Configuration("not a SQLite URL".into()));
-    let mut options =
-        Options::new(url).ok().filter(|_| url.starts_with("sqlite:")).ok_or_else(not_sqlite)?;
+    if !url.starts_with("sqlite:") {
+        return Err(not_sqlite());
+    }
+    let mut options = Options::new(url).map_err(|_| not_sqlite())?;
     options.sync = SyncMode::Apply;
+
     // sqlx does not know the parameter `journal_mode`.
     let path = url.split_once('?').map_or(url, |(path, _)| path);
     let file =
         path.parse::<SqliteConnectOptions>().map_err(OpenError::Url)?.get_filename().to_owned();
+
     let db = connect(options).await.map_err(|error| match error {
         db::Error::Config(_) => OpenError::Url(sqlx::Error::Configuration(error.into())),
         _ => OpenError::File {

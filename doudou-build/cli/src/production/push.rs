@@ -47,7 +47,7 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
         if gitops::is_used(&system, service) {
             gitops::write(&system, &table, service)?;
         }
-        if may_use_sqlite(service) {
+        if may_use_database_file(service) {
             output::note(format_args!(
                 "a SQLite file would be lost with its pod: unless the secret `{}` names a database \
                  server already, set DATABASE_URL in {}",
@@ -70,7 +70,7 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
 }
 
 /// Whether a service has a database driver, but its profile names no database server.
-fn may_use_sqlite(service: &Service<'_>) -> bool {
+fn may_use_database_file(service: &Service<'_>) -> bool {
     if database::preferred(service.package).is_none() {
         return false;
     }

@@ -47,10 +47,10 @@ pub(super) fn check_secret(
         .help(format!("write DATABASE_URL=… into {file}, from which the secret is created")));
     }
 
-    let uses_sqlite =
+    let has_database_file =
         secret.values.get("DATABASE_URL").is_some_and(|url| url.starts_with("sqlite:"));
     let has_data_volume = items(&container["volumeMounts"]).any(|mount| mount["name"] != "tmp");
-    if uses_sqlite && !has_data_volume {
+    if has_database_file && !has_data_volume {
         output::warning(format_args!(
             "{} uses SQLite: each pod has its own data, and loses it when it is replaced",
             service.name

@@ -140,17 +140,19 @@ impl Dialect for MySql {
         }
     }
 
-    /// The servers use no index range to compare rows of several columns.
+    /// The servers use no index range to compare rows of several columns. So `(a, b) > (1, 2)` is
+    /// written as `(a > 1 OR a = 1 AND b > 2)`, from the last column outwards.
     fn bound(&self, columns: &[String], values: &[String], is_after: bool) -> String {
-        let (beyond, last) = if is_after { (">", ">") } else { ("<", "<=") };
+        let (beyond, last_operator) = if is_after { (">", ">") } else { ("<", "<=") };
         let mut pairs = columns.iter().zip(values).rev();
-        let last = pairs.next().map(|(column, value)| format!("{column} {last} {value}"));
+        let last = pairs.next().map(|(column, value)| format!("{column} {last_operator} {value}"));
         pairs.fold(last.unwrap_or_default(), |rest, (column, value)| {
             format!("({column} {beyond} {value} OR {column} = {value} AND {rest})")
         })
     }
 
     /// InnoDB ends a deadlock by rolling back the smaller transaction, which would be a request's.
+    /// So a batch of several rows first locks them all without waiting.
     fn batch(
         &self,
         table: &str,
@@ -192,6 +194,7 @@ impl Dialect for MySql {
                 trigger.name
             );
         }
+        // The lock keeps writers out between the drop of the old trigger and the new one.
         if trigger.replaces {
             format!("LOCK TABLES {table} WRITE; {sql}; UNLOCK TABLES")
         } else {
@@ -211,6 +214,7 @@ impl Dialect for MySql {
     /// The catalogue hides triggers from most accounts, and doesn't show what their definer may do.
     /// So one row is written, and rolled back.
     fn trigger_probes(&self, name: &str, table: &TableName, column: &str) -> Vec<(Probe, Health)> {
+        // The subquery has too many rows if the engine couldn't roll the write back.
         let fails_without_rollback = format!(
             "SELECT (SELECT 1 UNION ALL SELECT 1 FROM information_schema.tables \
              WHERE table_schema = DATABASE() AND table_name = {} AND engine <> 'InnoDB')",
@@ -218,6 +222,7 @@ impl Dialect for MySql {
         );
         let table = self.table(table);
         let column = sql::identifier(column);
+        // A write of no row runs no trigger, so it tests only the rights of this account.
         let write = |rows: u8| {
             format!(
                 "SET @doudou_has_rows = EXISTS (SELECT 1 FROM {table}); START TRANSACTION; \
@@ -261,55 +266,40 @@ impl Dialect for MySql {
     fn unmanaged_objects(&self, table: &TableName, next_name: &str) -> String {
         let table = sql::string(&table.name);
         let next_name = sql::string(next_name);
-        // The parts of the catalogue differ in their collations.
-        let select = |columns: [&str; 4], from: &str| {
-            let columns = columns
-                .map(|column| format!("CONVERT({column} USING utf8mb4) COLLATE utf8mb4_bin"));
-            format!("SELECT {} FROM information_schema.{from}", columns.join(", "))
-        };
+        // `BEFORE` triggers of inserts and updates on this table can change the written row.
         let timing = format!(
             "CASE WHEN event_object_table <> {table} THEN 'code' \
              WHEN action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' THEN 'earlier' ELSE 'after' END"
         );
-        let elsewhere = |kind: &str, [schema, name, code]: [&str; 3]| {
-            select(
-                [
-                    &format!("'{kind}'"),
-                    &format!("CONCAT({schema}, '.', {name})"),
-                    "'elsewhere'",
-                    code,
-                ],
-                &format!(
-                    "{kind}s WHERE {schema} NOT IN (DATABASE(), 'sys', 'mysql', 'information_schema') \
-                     AND INSTR(CAST(LOWER({code}) AS BINARY), CAST(LOWER(DATABASE()) AS BINARY))"
-                ),
-            )
-        };
         let grant = "CONCAT(privilege_type, ' to ', grantee)";
         let is_own = format!("table_schema = DATABASE() AND table_name = {table}");
-        [
-            select(["'trigger'", "trigger_name", &timing, "action_statement"], UNMANAGED_TRIGGERS),
-            select(
+        let selects = [
+            select_objects(
+                ["'trigger'", "trigger_name", &timing, "action_statement"],
+                UNMANAGED_TRIGGERS,
+            ),
+            select_objects(
                 ["'view'", "table_name", "'code'", "view_definition"],
                 "views WHERE table_schema = DATABASE()",
             ),
-            select(
+            select_objects(
                 ["'routine'", "routine_name", "'code'", "routine_definition"],
                 "routines WHERE routine_schema = DATABASE()",
             ),
-            select(
+            select_objects(
                 ["'event'", "event_name", "'code'", "event_definition"],
                 "events WHERE event_schema = DATABASE()",
             ),
-            elsewhere("view", ["table_schema", "table_name", "view_definition"]),
-            elsewhere("trigger", ["event_object_schema", "trigger_name", "action_statement"]),
-            elsewhere("routine", ["routine_schema", "routine_name", "routine_definition"]),
-            elsewhere("event", ["event_schema", "event_name", "event_definition"]),
-            select(
+            select_elsewhere("view", "table_schema", "table_name", "view_definition"),
+            select_elsewhere("trigger", "event_object_schema", "trigger_name", "action_statement"),
+            select_elsewhere("routine", "routine_schema", "routine_name", "routine_definition"),
+            select_elsewhere("event", "event_schema", "event_name", "event_definition"),
+            select_objects(
                 ["'grant'", grant, "'grant'", "column_name"],
                 &format!("column_privileges WHERE {is_own}"),
             ),
-            select(
+            // The grants on the table that its next name lacks.
+            select_objects(
                 ["'grant'", grant, "'code'", "table_name"],
                 &format!(
                     "table_privileges WHERE {is_own} AND (grantee, privilege_type) NOT IN \
@@ -317,8 +307,8 @@ impl Dialect for MySql {
                      WHERE table_schema = DATABASE() AND table_name = {next_name})"
                 ),
             ),
-        ]
-        .join(" UNION ALL ")
+        ];
+        selects.join(" UNION ALL ")
     }
 
     fn triggers(&self, table: &TableName) -> String {
@@ -378,15 +368,12 @@ impl Dialect for MySql {
 
     /// `*` would leave out invisible columns.
     fn alias(&self, table: &Table, view: &TableName) -> String {
+        let columns: Vec<_> =
+            table.columns.iter().map(|column| sql::identifier(&column.name)).collect();
         format!(
             "CREATE OR REPLACE SQL SECURITY INVOKER VIEW {} AS SELECT {} FROM {}",
             self.table(view),
-            table
-                .columns
-                .iter()
-                .map(|column| sql::identifier(&column.name))
-                .collect::<Vec<_>>()
-                .join(", "),
+            columns.join(", "),
             self.table(&table.full_name())
         )
     }
@@ -395,4 +382,24 @@ impl Dialect for MySql {
         let [table, view, spare] = [table, view, spare].map(|name| self.table(name));
         format!("RENAME TABLE {view} TO {spare}, {table} TO {view}")
     }
+}
+
+/// Returns one `SELECT` of [`Dialect::unmanaged_objects`]. `columns` are the expressions for an
+/// object's kind, name, tie and text. `from` is a table of the catalogue with its `WHERE`.
+fn select_objects(columns: [&str; 4], from: &str) -> String {
+    // The parts of the catalogue differ in their collations.
+    let columns =
+        columns.map(|column| format!("CONVERT({column} USING utf8mb4) COLLATE utf8mb4_bin"));
+    format!("SELECT {} FROM information_schema.{from}", columns.join(", "))
+}
+
+/// Like [`select_objects`], for the objects of other databases whose code mentions this one.
+/// `schema`, `name` and `code` are columns of the catalogue's table for that `kind`.
+fn select_elsewhere(kind: &str, schema: &str, name: &str, code: &str) -> String {
+    let qualified_name = format!("CONCAT({schema}, '.', {name})");
+    let from = format!(
+        "{kind}s WHERE {schema} NOT IN (DATABASE(), 'sys', 'mysql', 'information_schema') \
+         AND INSTR(CAST(LOWER({code}) AS BINARY), CAST(LOWER(DATABASE()) AS BINARY))"
+    );
+    select_objects([&format!("'{kind}'"), &qualified_name, "'elsewhere'", code], &from)
 }

@@ -55,8 +55,10 @@ impl Drop for Lease {
     }
 }
 
-/// Takes the lease, or fails with its holder at `wait` after `start`. With the lock of its own node,
-/// a run knows that an earlier holder on that node is gone.
+/// Takes the lease. If it is still held `wait` after `start`, fails with its holder.
+///
+/// `has_node_lock` says that the session holds `GET_LOCK` on its own `node`. An earlier holder on
+/// that node is then known to be gone, so its row is deleted at once.
 pub(crate) async fn take(
     connection: &mut Connection,
     node: &str,
@@ -65,15 +67,18 @@ pub(crate) async fn take(
     wait: Duration,
 ) -> Result<Lease, Error> {
     let holder = format!("{node} {}", connection.session.id);
-    let own = string(&holder);
-    let neighbour = string(&format!("{node} %"));
+    let quoted_holder = string(&holder);
+    let on_same_node = string(&format!("{node} %"));
+    // Count at most one missed second, delete the row of a holder that is gone, and insert ours.
+    // The insert fails as a duplicate while another run has the lease.
     let attempt = format!(
         "UPDATE {LOCKS} SET behind = behind + 1, beat = {NOW} \
          WHERE name = 'sync' AND ABS({NOW} - beat) >= 1000; \
          DELETE FROM {LOCKS} WHERE name = 'sync' \
-         AND (behind >= {TAKEOVER_SECONDS} OR {has_node_lock} AND holder LIKE {neighbour}); \
-         INSERT INTO {LOCKS} VALUES ('sync', {own}, {NOW}, 0)"
+         AND (behind >= {TAKEOVER_SECONDS} OR {has_node_lock} AND holder LIKE {on_same_node}); \
+         INSERT INTO {LOCKS} VALUES ('sync', {quoted_holder}, {NOW}, 0)"
     );
+
     while let Some(mut failure) = connection.query(attempt.clone()).await.error {
         if error::code(&failure) == Some(NO_SUCH_TABLE) {
             let Some(refusal) = connection.query(create_locks()).await.error else { continue };
@@ -95,25 +100,24 @@ pub(crate) async fn take(
         }
         sleep(RENEWAL_INTERVAL).await;
     }
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::LockUnavailable(error.to_string()))?;
     let options = connection.target.clone();
     let (stop, stopped) = oneshot::channel();
-    let thread = std::thread::spawn(move || runtime.block_on(renew(options, own, stopped)));
+    let thread =
+        std::thread::spawn(move || runtime.block_on(renew(options, quoted_holder, stopped)));
     Ok(Lease { holder: Arc::new(holder), renewal: Some((stop, thread)) })
 }
 
+/// Renews the lease of the quoted `holder` until `stopped` completes, and then deletes its row.
 async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiver<()>) {
     let row = format!("WHERE name = 'sync' AND holder = {holder}");
     let mut connection = None;
     let renewing = async {
         loop {
-            send(
-                &mut connection,
-                &options,
-                format!("UPDATE {LOCKS} SET behind = 0, beat = {NOW} {row}"),
-            )
-            .await;
+            let renewal = format!("UPDATE {LOCKS} SET behind = 0, beat = {NOW} {row}");
+            send(&mut connection, &options, renewal).await;
             sleep(RENEWAL_INTERVAL).await;
         }
     };
@@ -121,6 +125,7 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
         () = renewing => {}
         _ = stopped => {}
     }
+
     let release = async {
         while !send(&mut connection, &options, format!("DELETE FROM {LOCKS} {row}")).await {
             sleep(RENEWAL_INTERVAL).await;
@@ -132,15 +137,19 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
     let _ = timeout(RELEASE_TIMEOUT, release).await;
 }
 
-/// Returns whether a statement has succeeded. Otherwise the next one gets a new connection.
+/// Runs a statement on the connection in `slot`, which is opened if necessary, and returns whether
+/// it succeeded. A failure empties the slot, so that the next statement gets a new connection.
 async fn send(slot: &mut Option<Connection>, options: &ConnectOptions, sql: String) -> bool {
     let connection = match slot.take() {
         Some(connection) => Ok(connection),
         None => Connection::connect(options).await,
     };
     let Ok(mut connection) = connection else { return false };
-    *slot = connection.query(sql).await.error.is_none().then_some(connection);
-    slot.is_some()
+    let has_succeeded = connection.query(sql).await.error.is_none();
+    if has_succeeded {
+        *slot = Some(connection);
+    }
+    has_succeeded
 }
 
 async fn current_holder(connection: &mut Connection) -> Option<String> {

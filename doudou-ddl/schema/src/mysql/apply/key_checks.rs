@@ -16,7 +16,7 @@ pub(crate) const CHECKS_ON: &str = "SET foreign_key_checks = 1";
 
 const ORPHANS: &str = "rows reference missing parent rows";
 
-/// Drops the new keys again unless all rows satisfy them.
+/// Checks the existing rows against the new keys. If a row violates one, drops all of them again.
 ///
 /// # Errors
 /// Returns the cause, and says whether the keys are gone.
@@ -49,11 +49,16 @@ pub(crate) fn validation(server: &Server, table: &str, keys: &[ForeignKey]) -> S
                       SET @doudou_orphans = FALSE;\n"
         .to_owned();
     for key in keys {
-        script.extend(wait_for_deletes(server, key).map(|wait| wait + ";\n"));
+        if let Some(wait) = wait_for_deletes(server, key) {
+            script += &format!("{wait};\n");
+        }
         let orphans = orphans(&table, key, "");
         // In a `SET`, the subquery would lock every row that it reads.
         script += &format!("SELECT @doudou_orphans OR EXISTS ({orphans}) INTO @doudou_orphans;\n");
     }
+
+    // Outside routines, SQL has neither a conditional statement nor an assertion. So the drop is a
+    // prepared statement, and an invalid `sql_mode` fails with its own text.
     format!(
         "{script}SET @doudou_undo = IF(@doudou_orphans, {}, 'DO 0');\n\
          PREPARE doudou_undo FROM @doudou_undo;\nEXECUTE doudou_undo;\n\
@@ -68,11 +73,13 @@ fn undo(table: &str, keys: &[ForeignKey]) -> String {
     format!("ALTER TABLE {table} {}", drops.collect::<Vec<_>>().join(", "))
 }
 
+/// Returns the statements that wait for the open writes to the key's parent, if that is necessary:
 /// MariaDB adds a key without waiting for the open transactions that have deleted parent rows.
 fn wait_for_deletes(server: &Server, key: &ForeignKey) -> Option<String> {
     server.is_mariadb().then(|| format!("LOCK TABLES {} READ; UNLOCK TABLES", parent(key)))
 }
 
+/// Whether a row of the quoted table lacks the parent that `key` refers to.
 async fn has_orphans(
     connection: &mut Connection,
     table: &str,
@@ -81,13 +88,18 @@ async fn has_orphans(
     let mut lock = "";
     if let Some(wait) = wait_for_deletes(connection.server(), key) {
         match connection.query_yielding(&wait).await.error {
+            // Without `LOCK TABLES`, a locking read of the parents waits for the deletes instead.
             Some(error) if error::is_refusal(&error) => lock = " LOCK IN SHARE MODE",
             Some(error) => return Err(error),
             None => {}
         }
     }
+
     let answer = connection.query(orphans(table, key, lock)).await;
-    answer.error.map_or(Ok(answer.sets.iter().any(|rows| !rows.is_empty())), Err)
+    match answer.error {
+        Some(error) => Err(error),
+        None => Ok(answer.sets.iter().any(|rows| !rows.is_empty())),
+    }
 }
 
 /// Returns a query that has a row if one in the quoted table lacks its parent, which it reads with

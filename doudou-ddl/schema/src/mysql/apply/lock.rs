@@ -23,6 +23,7 @@ pub async fn lock_status(connection: &mut Connection) -> Result<Option<Holder>, 
     }
 }
 
+/// Returns the session that holds the advisory lock on this node.
 async fn node_holder(connection: &mut Connection) -> Result<Option<Holder>, Error> {
     let doing = "reading the lock status";
     let name = name(connection);
@@ -46,14 +47,20 @@ pub(crate) async fn lock(
     // The lock would stay with a session of the proxy's pool, and block all later syncs.
     if connection.is_pooled().await? {
         let admitted = connection.require_own_session().await;
-        return admitted.map(|()| None).map_err(|error| Error::LockUnavailable(error.to_string()));
+        return match admitted {
+            Ok(()) => Ok(None),
+            Err(error) => Err(Error::LockUnavailable(error.to_string())),
+        };
     }
+
     let start = Instant::now();
     let taken = lock_node(connection, wait).await;
     let Some(galera) = connection.session.node.galera.clone() else { return taken.map(|()| None) };
+
     let has_node_lock = match taken {
+        Ok(()) => true,
         Err(Error::LockUnavailable(_)) => false,
-        taken => taken.map(|()| true)?,
+        Err(error) => return Err(error),
     };
     let lease = cluster_lock::take(connection, &galera.id, has_node_lock, start, wait).await;
     if lease.is_err() {

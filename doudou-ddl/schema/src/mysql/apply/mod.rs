@@ -75,17 +75,11 @@ pub async fn apply_without_lock(
     leftovers::clear(connection, &plan).await?;
     rights::check(connection, &plan, apply).await?;
     scratch::validate(connection, &plan, desired).await?;
-    let adds_keys = plan.changes().any(|change| {
-        change.sign() != Sign::Remove
-            && matches!(
-                change.object(),
-                Object::ForeignKey(_) | Object::Index(_) | Object::PrimaryKey
-            )
-    });
+
     let mut report = run(connection, &plan, apply, progress).await;
-    if adds_keys
-        && report.failed.is_none()
-        && !report.interrupted
+    let is_complete = report.failed.is_none() && !report.interrupted;
+    if is_complete
+        && plan.changes().any(adds_or_changes_key)
         && let Some(repairs) = index_repairs(connection, desired, options).await
     {
         let mut rest = run(connection, &repairs, apply, progress).await;
@@ -95,7 +89,16 @@ pub async fn apply_without_lock(
     Ok(report)
 }
 
-/// Runs the statements until one fails. An interruption waits until no foreign key is missing.
+/// Whether a change adds or alters a foreign key, an index or the primary key.
+fn adds_or_changes_key(change: &Change) -> bool {
+    change.sign() != Sign::Remove
+        && matches!(change.object(), Object::ForeignKey(_) | Object::Index(_) | Object::PrimaryKey)
+}
+
+/// Runs the statements until one fails or the run is interrupted.
+///
+/// To change a foreign key, a plan drops it and adds it again. The statements in between share one
+/// `LOCK TABLES`, and an interruption takes effect only once the key is back.
 async fn run(
     connection: &mut Connection,
     plan: &Plan,
@@ -109,6 +112,7 @@ async fn run(
     let canceller = Box::pin(Canceller::new(connection, progress.abort_flag().is_some())).await;
     let mut unconverted = connection.steps.altered.clone();
     let mut statements = plan.statements.iter().enumerate().peekable();
+    // Whether the session holds that `LOCK TABLES`.
     let mut is_locked = false;
     while let Some((number, statement)) = statements.next() {
         let shown = statement.render();
@@ -122,15 +126,19 @@ async fn run(
         }
         progress.started(number, &shown);
         let start = Instant::now();
+
         // The counts of the plan hold only until the first conversion of a table.
         let altered = if is_lossy(statement) { unconverted.remove(&statement.table) } else { None };
-        // A wrapper prints its own progress.
+        // A wrapper runs outside this session, and prints its own progress.
         let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
         let interval = progress.poll_interval().filter(|_| !is_wrapped);
         let abort_flag = progress.abort_flag().filter(|_| !is_wrapped);
+
+        // These two futures run beside the statement, and never finish.
         let cancel = cancel_on(abort_flag, || Box::pin(canceller.cancel()));
         let watch = monitor.watch(interval, |stage| progress.advanced(number, &shown, stage));
         let work = async {
+            // Under `LOCK TABLES`, the session can't read the table of the lease.
             if !is_locked {
                 Box::pin(cluster_lock::confirm(connection)).await?;
             }
@@ -146,22 +154,22 @@ async fn run(
             never = watch => match never {},
             never = cancel => match never {},
         };
-        // Ctrl-C reaches the tool too.
-        if let Err(message) = &result
-            && is_wrapped
-            && progress.interrupted()
-        {
-            connection.warn(message.clone());
-            report.interrupted = true;
-            report.not_tried.push(shown);
-            break;
-        }
+
         if let Err(message) = result {
-            report.failed = Some(Failed { statement: shown, message });
+            // Ctrl-C reaches the tool too, so its failure is then an interruption.
+            if is_wrapped && progress.interrupted() {
+                connection.warn(message);
+                report.interrupted = true;
+                report.not_tried.push(shown);
+            } else {
+                report.failed = Some(Failed { statement: shown, message });
+            }
             break;
         }
-        if is_locked && !statements.peek().is_some_and(|(_, next)| connection.steps.is_locked(next))
-        {
+
+        let next_needs_lock =
+            statements.peek().is_some_and(|(_, next)| connection.steps.is_locked(next));
+        if is_locked && !next_needs_lock {
             connection.query("UNLOCK TABLES".to_owned()).await;
             is_locked = false;
         }
@@ -169,10 +177,12 @@ async fn run(
         progress.done(number, &shown, took);
         report.done.push(Done { statement: shown, took });
     }
+
     report.not_tried.extend(statements.map(|(_, statement)| statement.render()));
     let (done, rest) = plan.statements.split_at(report.done.len());
     progress.committed(done);
     if let Some(failed) = &mut report.failed {
+        // The first of the rest is the statement that failed.
         restore_keys(connection, done, &rest[1..], failed, is_locked).await;
         connection.query("UNLOCK TABLES".to_owned()).await;
     }
@@ -204,24 +214,21 @@ async fn restore_keys(
     is_locked: bool,
 ) {
     let missing = missing_keys(done);
-    let restores = |statement: &Statement| {
-        missing.iter().any(|(table, _)| *table == statement.table)
-            && statement
-                .changes
-                .iter()
-                .all(|change| matches!(change.object(), Object::ForeignKey(_)))
-    };
     let mut restored = BTreeSet::new();
-    for statement in pending.iter().filter(|statement| restores(statement)) {
-        if statement::run(connection, statement, None, &ApplyOptions::default(), is_locked)
-            .await
-            .is_ok()
-        {
+    for statement in pending {
+        let lacks_key = missing.iter().any(|(table, _)| *table == statement.table);
+        if !lacks_key || !changes_only_foreign_keys(statement) {
+            continue;
+        }
+        let result =
+            statement::run(connection, statement, None, &ApplyOptions::default(), is_locked).await;
+        if result.is_ok() {
             let keys =
                 statement.changes.iter().filter_map(|change| change.object().kind_and_name().1);
             restored.extend(keys.map(|key| (statement.table.clone(), key.to_lowercase())));
         }
     }
+
     for (table, name) in missing {
         let key = Object::ForeignKey(&*name);
         let state = if restored.contains(&(table.clone(), name.clone())) {
@@ -233,8 +240,13 @@ async fn restore_keys(
     }
 }
 
-/// Returns the statements that restore the indexes which the server has renamed or dropped. It
-/// does so without a word to one that it once made for a foreign key, when another key can serve.
+fn changes_only_foreign_keys(statement: &Statement) -> bool {
+    statement.changes.iter().all(|change| matches!(change.object(), Object::ForeignKey(_)))
+}
+
+/// Plans again, and returns the statements that restore indexes which the server has renamed or
+/// dropped. The server does that silently to an index that it once made for a foreign key, when
+/// another index can serve that key.
 async fn index_repairs(
     connection: &mut Connection,
     desired: &Schema,
@@ -244,5 +256,5 @@ async fn index_repairs(
     let is_repair =
         |change: &Change| matches!(change.object(), Object::Index(_)) && change.at_stake.is_none();
     rest.statements.retain(|statement| statement.changes.iter().all(is_repair));
-    (!rest.is_empty()).then_some(rest)
+    if rest.is_empty() { None } else { Some(rest) }
 }

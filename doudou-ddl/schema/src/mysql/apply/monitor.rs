@@ -66,6 +66,7 @@ impl Monitor {
         std::future::pending().await
     }
 
+    /// Returns the name of the current stage and its completed share, if the server reports one.
     async fn poll(&mut self) -> Result<Option<(String, Option<f64>)>, String> {
         // Taken out, so that a cancelled poll closes the connection instead of leaving unread results.
         let mut batcher = match self.batcher.take() {
@@ -79,10 +80,10 @@ impl Monitor {
             return Err(error::describe(error));
         }
         self.batcher = Some(batcher);
-        Ok(answer.sets.iter().flatten().next().map(|row| {
-            let fraction = row.text(1).parse::<f64>().ok().filter(|fraction| *fraction > 0.0);
-            (row.text(0), fraction.map(|fraction| fraction.min(1.0)))
-        }))
+
+        let Some(row) = answer.sets.iter().flatten().next() else { return Ok(None) };
+        let fraction = row.text(1).parse::<f64>().ok().filter(|fraction| *fraction > 0.0);
+        Ok(Some((row.text(0), fraction.map(|fraction| fraction.min(1.0)))))
     }
 }
 
@@ -101,7 +102,8 @@ pub(super) struct Canceller {
 }
 
 impl Canceller {
-    /// Returns one that does nothing unless it `is_wanted`.
+    /// Returns a canceller for the session of `connection`. Unless it `is_wanted`, this costs no
+    /// query, and [`Self::cancel`] does nothing.
     pub(super) async fn new(connection: &mut Connection, is_wanted: bool) -> Self {
         let node = if is_wanted { node(&connection.query(NODE.to_owned()).await) } else { None };
         Self { options: connection.target.clone(), session: connection.session.id, node }

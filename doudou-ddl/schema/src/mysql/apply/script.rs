@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use doudou_connect::mysql::session::{SET_EXPLICIT, STRICT};
 
 use super::key_checks::{CHECKS_OFF, CHECKS_ON, validation};
-use super::statement::{lock_for_loss, loose_mode, recounts};
+use super::statement::{Recount, lock_for_loss, loose_mode, recounts};
 use super::wrapper::leftovers;
 use crate::mysql::diff::live::{cluster, scratch};
 use crate::mysql::model::Schema;
@@ -42,57 +42,92 @@ pub(crate) fn write(
     let mut script = format!(
         "SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\nSET lock_wait_timeout = {wait};\n{restore};\n"
     );
-    script.extend(connection.session.overrides_timestamps.then(|| format!("{SET_EXPLICIT};\n")));
-    script.extend(plan.statements.iter().flat_map(|statement| expect_no_loss(statement, &restore)));
+    if connection.session.overrides_timestamps {
+        script += &format!("{SET_EXPLICIT};\n");
+    }
+
+    // These checks come first, so that nothing has changed if one fails.
+    for statement in &plan.statements {
+        script += &expect_no_loss(statement, &restore);
+    }
+
+    // Consecutive statements that need the plan's `LOCK TABLES` share it.
     let steps = &connection.steps;
     let mut converted = BTreeSet::new();
     for group in plan.statements.chunk_by(|one, next| steps.is_locked(one) == steps.is_locked(next))
     {
         let is_locked = steps.is_locked(&group[0]);
-        script.extend(is_locked.then(|| format!("\n{};\n", steps.lock)));
+        if is_locked {
+            script += &format!("\n{};\n", steps.lock);
+        }
         for statement in group {
-            let mut pinned = statement.sql.clone();
-            let step = steps.of(statement).filter(|step| !step.cost.is_estimate);
-            pinned.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
-            let mut shown = show(statement, &pinned);
+            let mut shown = show(statement, &with_algorithm(connection, statement));
+            // The counts of the plan hold only until the first conversion of a table.
             if is_lossy(statement) && converted.insert(&statement.table) {
                 shown = with_counted_loss(connection, statement, &shown);
             }
-            script.extend(statement.is_update().then_some("\nSET @doudou_backfill = 1;"));
-            script += &match steps.of(statement).map(|step| &step.key_checks) {
-                Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
-                Some(KeyChecks::Afterwards(keys)) => {
-                    let check = validation(connection.server(), &statement.table, keys);
-                    format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n{check}")
-                }
-                Some(KeyChecks::On) | None => shown,
-            };
-            script.extend(statement.setting.as_ref().map(|_| format!("{restore};\n")));
+            if statement.is_update() {
+                script += "\nSET @doudou_backfill = 1;";
+            }
+            script += &with_key_checks(connection, statement, shown);
+            if statement.setting.is_some() {
+                script += &format!("{restore};\n");
+            }
         }
-        script.extend(is_locked.then_some("\nUNLOCK TABLES;\n"));
+        if is_locked {
+            script += "\nUNLOCK TABLES;\n";
+        }
     }
     script
 }
 
+/// Returns the SQL of a statement. If its cost was measured, that includes the `ALGORITHM` and
+/// `LOCK` that hold the server to the cost.
+fn with_algorithm(connection: &Connection, statement: &Statement) -> String {
+    if let Some(step) = connection.steps.of(statement)
+        && !step.cost.is_estimate
+        && let Some(algorithm) = step.algorithm
+    {
+        return format!("{}, {algorithm}", statement.sql);
+    }
+    statement.sql.clone()
+}
+
+/// Turns `foreign_key_checks` off around `shown`, the text of a statement, if its step has another
+/// proof for its foreign keys.
+fn with_key_checks(connection: &Connection, statement: &Statement, shown: String) -> String {
+    match connection.steps.of(statement).map(|step| &step.key_checks) {
+        Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
+        Some(KeyChecks::Afterwards(keys)) => {
+            let check = validation(connection.server(), &statement.table, keys);
+            format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n{check}")
+        }
+        Some(KeyChecks::On) | None => shown,
+    }
+}
+
 /// Returns the checks that a statement's conversions and drops still lose no value, where the plan
 /// has counted none. Strict mode alone would let the server round numbers and times.
-fn expect_no_loss(statement: &Statement, restore: &str) -> impl Iterator<Item = String> {
+fn expect_no_loss(statement: &Statement, restore: &str) -> String {
     let changes = statement.changes.iter().filter(|change| {
         change.allow == Some(Allow::Drop) || matches!(change.object, Object::Column(_))
     });
     let stakes = changes.filter_map(Change::limited_loss);
-    stakes.filter(|stake| stake.rows == Some(0)).map(move |stake| {
+
+    let mut checks = String::new();
+    for stake in stakes.filter(|stake| stake.rows == Some(0)) {
         // In a `SET`, the subquery would lock every row that it reads.
         let check = format!(
             "SELECT ({}) = 0 INTO @doudou_counted;\n\
              SET sql_mode = IF(@doudou_counted, '{STRICT}', '{UNCOUNTED}');\n",
             stake.query
         );
-        match &statement.setting {
+        checks += &match &statement.setting {
             Some(zone) => format!("{zone};\n{check}{restore};\n"),
             None => check,
-        }
-    })
+        };
+    }
+    checks
 }
 
 /// Lifts strict mode for a statement, if no more rows lose values than the plan has counted.
@@ -100,20 +135,20 @@ fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str
     let Some(table) = connection.steps.altered.get(&statement.table) else {
         return shown.to_owned();
     };
-    let counts = recounts(statement, &table.new);
-    // A statement can read a locked table only once.
-    let conditions = counts.iter().map(|(_, stake, query)| {
-        format!(
-            "\nSET @doudou_counted = @doudou_counted AND ({query}) <= {};",
-            stake.rows.unwrap_or(0)
-        )
-    });
+
+    // Each count gets a statement of its own, because a statement can read a locked table only once.
+    let mut conditions = String::new();
+    for Recount { stake, query, .. } in recounts(statement, &table.new) {
+        let counted = stake.rows.unwrap_or(0);
+        conditions +=
+            &format!("\nSET @doudou_counted = @doudou_counted AND ({query}) <= {counted};");
+    }
+
+    let set_zone = statement.setting.clone().unwrap_or_else(|| connection.restore_zone());
     let guarded = format!(
-        "\n{};\nSET @doudou_counted = TRUE;{}\n\
+        "\n{set_zone};\nSET @doudou_counted = TRUE;{conditions}\n\
          SET sql_mode = IF(@doudou_counted, '{}', '{UNCOUNTED}');\
          {shown}SET sql_mode = '{STRICT}';\n",
-        statement.setting.clone().unwrap_or_else(|| connection.restore_zone()),
-        conditions.collect::<String>(),
         loose_mode()
     );
     if connection.steps.is_locked(statement) {

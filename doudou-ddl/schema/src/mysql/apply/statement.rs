@@ -34,21 +34,29 @@ pub(crate) async fn run(
     if connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped) {
         return wrapper::run(connection, statement).await;
     }
-    let mut resets: Vec<_> =
-        statement.setting.as_deref().map(|_| connection.restore_zone()).into_iter().collect();
+
+    // The statements that restore the session afterwards, also after a failure.
+    let mut resets = Vec::new();
+    if statement.setting.is_some() {
+        resets.push(connection.restore_zone());
+    }
     if statement.is_update() {
         execute(connection, "SET @doudou_backfill = 1".to_owned()).await?;
     }
-    // A step that relies on the lock proves nothing without it.
+
+    // A step that skips the key checks because of the lock must not do so if the lock was refused.
     let step = connection.steps.of(statement).filter(|step| step.is_locked == is_locked);
     let checks = step.map_or(KeyChecks::On, |step| step.key_checks.clone());
     if !matches!(checks, KeyChecks::On) {
         execute(connection, CHECKS_OFF.to_owned()).await?;
         resets.push(CHECKS_ON.to_owned());
     }
+
     let mut result = if is_lossy(statement) {
         resets.push(format!("SET sql_mode = '{STRICT}'"));
-        resets.extend((!is_locked).then(|| "UNLOCK TABLES".to_owned()));
+        if !is_locked {
+            resets.push("UNLOCK TABLES".to_owned());
+        }
         run_lossy(connection, statement, table, apply, is_locked).await
     } else {
         run_with_options(connection, statement, apply, is_locked).await
@@ -56,12 +64,12 @@ pub(crate) async fn run(
     if !resets.is_empty() {
         result = result.and(execute(connection, resets.join("; ")).await);
     }
-    match (result, checks) {
-        (Ok(()), KeyChecks::Afterwards(keys)) => {
-            key_checks::validate(connection, &statement.table, &keys).await
-        }
-        (result, _) => result,
+    result?;
+
+    if let KeyChecks::Afterwards(keys) = checks {
+        key_checks::validate(connection, &statement.table, &keys).await?;
     }
+    Ok(())
 }
 
 /// Runs a statement without strict mode, which would reject the allowed loss. The server then
@@ -76,13 +84,14 @@ async fn run_lossy(
     if let Some(table) = table {
         if apply.lock.is_none() && !is_locked {
             let sql = lock_for_loss(statement, table);
-            let risk = format!(
-                "rows that were written to `{}` after the last count may have changed too",
-                statement.table
-            );
             if statement.changes.iter().any(is_unasked) {
-                execute_lock(connection, &sql).await?;
+                // The user has allowed no loss, so the conversion must not run without the lock.
+                require_lock(connection, &sql).await?;
             } else {
+                let risk = format!(
+                    "rows that were written to `{}` after the last count may have changed too",
+                    statement.table
+                );
                 lock(connection, &sql, &risk).await?;
             }
         }
@@ -110,7 +119,7 @@ pub(crate) async fn lock(
 }
 
 /// Runs a `LOCK TABLES` without which no value may be converted.
-async fn execute_lock(connection: &mut Connection, sql: &str) -> Result<(), String> {
+async fn require_lock(connection: &mut Connection, sql: &str) -> Result<(), String> {
     match connection.query_yielding(sql).await.error {
         Some(error) if error::is_refusal(&error) => Err(format!(
             "{}; grant LOCK TABLES, or pass --allow-data-loss, which converts without that lock",
@@ -132,21 +141,32 @@ pub(super) fn lock_for_loss(statement: &Statement, table: &Table) -> String {
     lock_tables(parents.chain([identifier(&statement.table)]).collect())
 }
 
-/// Returns the counted changes of columns, each with the query that counts just before the statement.
-pub(super) fn recounts<'a>(
-    statement: &'a Statement,
-    table: &Table,
-) -> Vec<(&'a Change, &'a AtStake, String)> {
-    let from = |name: &str| format!(" FROM {} WHERE ", identifier(name));
-    // The table has its new name by then.
-    let former = from(table.renamed_from.as_ref().unwrap_or(&table.name));
-    let recount = |change: &'a Change| match (change.object(), change.sign(), &change.at_stake) {
-        (Object::Column(_), Sign::Change, Some(stake)) => {
-            Some((change, stake, stake.query.replacen(&former, &from(&statement.table), 1)))
+/// A change of a column whose rows are counted again just before its statement.
+pub(super) struct Recount<'a> {
+    change: &'a Change,
+    /// The count of the plan.
+    pub(super) stake: &'a AtStake,
+    /// The query of that count, with the name that the table has by then.
+    pub(super) query: String,
+}
+
+/// Returns the changes of columns in a statement for which the plan has counted rows.
+pub(super) fn recounts<'a>(statement: &'a Statement, table: &Table) -> Vec<Recount<'a>> {
+    let former_name = table.renamed_from.as_ref().unwrap_or(&table.name);
+    let from_former = format!(" FROM {} WHERE ", identifier(former_name));
+    let from_present = format!(" FROM {} WHERE ", identifier(&statement.table));
+
+    let mut recounts = Vec::new();
+    for change in &statement.changes {
+        if matches!(change.object(), Object::Column(_))
+            && change.sign() == Sign::Change
+            && let Some(stake) = &change.at_stake
+        {
+            let query = stake.query.replacen(&from_former, &from_present, 1);
+            recounts.push(Recount { change, stake, query });
         }
-        _ => None,
-    };
-    statement.changes.iter().filter_map(recount).collect()
+    }
+    recounts
 }
 
 /// Fails if a change of a column affects more rows than the plan says.
@@ -156,14 +176,16 @@ async fn count_again(
     table: &Table,
 ) -> Result<(), String> {
     let set_zone = statement.setting.clone().unwrap_or_else(|| connection.restore_zone());
-    for (change, stake, query) in recounts(statement, table) {
+    for Recount { change, stake, query } in recounts(statement, table) {
         let answer = connection
             .query(format!("{set_zone}; {query}"))
             .await
             .complete("counting the rows again");
         let sets = answer.map_err(|error| error.to_string())?;
         let rows = sets.iter().flatten().next().and_then(|row| row.number(0));
-        if let Some(rows) = rows.filter(|_| rows > stake.rows) {
+        if rows > stake.rows
+            && let Some(rows) = rows
+        {
             return Err(format!(
                 "{}: the plan counted {} {stake}, but there are {rows} now; review the new plan",
                 change.object(),
@@ -174,21 +196,27 @@ async fn count_again(
     Ok(())
 }
 
+/// Runs a statement with the `ALGORITHM` and `LOCK` of the user, or else with those of its step.
+///
+/// If the server refuses those of the step, it would block more than the plan said. The statement
+/// then runs without them only if its table is small.
 async fn run_with_options(
     connection: &mut Connection,
     statement: &Statement,
     apply: &ApplyOptions,
     is_locked: bool,
 ) -> Result<(), String> {
-    let mut sql = statement.sql.clone();
-    let is_free = statement.alter && apply.algorithm.is_none() && apply.lock.is_none();
-    let step = connection.steps.of(statement).filter(|_| is_free);
-    // Without its lock, a step checks its foreign keys by a copy.
-    let step = step.filter(|step| step.is_locked == is_locked);
-    if let Some((cost, algorithm)) = step.and_then(|step| Some((step.cost, step.algorithm?))) {
-        let refusal = match alter(connection, statement, &format!("{sql}, {algorithm}")).await {
+    let may_choose = statement.alter && apply.algorithm.is_none() && apply.lock.is_none();
+    // Without its lock, a step checks its foreign keys by a copy, so its algorithm doesn't apply.
+    let step =
+        connection.steps.of(statement).filter(|step| may_choose && step.is_locked == is_locked);
+
+    if let Some((cost, Some(algorithm))) = step.map(|step| (step.cost, step.algorithm)) {
+        let sql = format!("{}, {algorithm}", statement.sql);
+        let refusal = match alter(connection, statement, &sql).await {
+            None => return Ok(()),
             Some(error) if error::is_about_algorithm(&error) => error,
-            failure => return failure.map_or(Ok(()), |error| Err(error::of_statement(&error))),
+            Some(error) => return Err(error::of_statement(&error)),
         };
         let reason =
             refusal.as_database_error().map_or("", |error| error.message().trim_end_matches('.'));
@@ -201,30 +229,42 @@ async fn run_with_options(
         }
         connection
             .warn(format!("`{}` is small, and may have been copied: {problem}", statement.table));
-    } else if is_free && statement.instant {
-        match connection.query_yielding(&format!("{sql}, ALGORITHM=INSTANT")).await.error {
+    } else if may_choose && statement.instant {
+        let sql = format!("{}, ALGORITHM=INSTANT", statement.sql);
+        match connection.query_yielding(&sql).await.error {
+            // The server chooses another algorithm below.
             Some(error) if error::is_refusal(&error) => {}
             Some(error) => return Err(error::of_statement(&error)),
             None => return Ok(()),
         }
     }
-    if let Some(algorithm) = apply.algorithm.filter(|_| statement.alter) {
-        sql = format!("{sql}, ALGORITHM={}", algorithm.as_sql());
+
+    let mut sql = statement.sql.clone();
+    if statement.alter {
+        if let Some(algorithm) = apply.algorithm {
+            sql += &format!(", ALGORITHM={}", algorithm.as_sql());
+        }
+        if let Some(lock) = apply.lock {
+            sql += &format!(", LOCK={}", lock.as_sql());
+        }
     }
-    if let Some(lock) = apply.lock.filter(|_| statement.alter) {
-        sql = format!("{sql}, LOCK={}", lock.as_sql());
+    match alter(connection, statement, &sql).await {
+        Some(error) => Err(error::of_statement(&error)),
+        None => Ok(()),
     }
-    let failure = alter(connection, statement, &sql).await;
-    failure.map_or(Ok(()), |error| Err(error::of_statement(&error)))
 }
 
+/// Whether the statement's table has more than [`FEW_ROWS`] rows, or can't be read.
 async fn is_large(connection: &mut Connection, statement: &Statement) -> bool {
     let answer =
         connection.query_briefly(&row_beyond(&identifier(&statement.table), FEW_ROWS)).await;
     answer.error.is_some() || !answer.sets.iter().all(Vec::is_empty)
 }
 
-/// Runs a form of a statement. Work on a large table isn't given up for a short wait at its end.
+/// Runs `sql`, which is the statement with or without `ALGORITHM` and `LOCK`, and returns its error.
+///
+/// A statement that reads or copies the rows needs a lock again at its end. On a large table it
+/// waits longer for that, because giving up would discard the finished work.
 async fn alter(
     connection: &mut Connection,
     statement: &Statement,

@@ -160,9 +160,9 @@ impl ConnectOptions {
     pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
         let (options, mut ignored) = inner::ConnectOptions::parse_url(url)?;
         // This form has no field for a zone.
-        ignored.extend(
-            options.time_zone().filter(|zone| !zone.is_utc()).map(|_| "timezone".to_owned()),
-        );
+        if options.time_zone().is_some_and(|zone| !zone.is_utc()) {
+            ignored.push("timezone".to_owned());
+        }
         Ok(((&options).into(), ignored))
     }
 }

@@ -21,10 +21,12 @@ pub(super) fn as_declared<'a>(
     let names: HashMap<_, _> =
         tables.map(|table| (server.table_key(&table.name), &table.name)).collect();
     let declared: BTreeSet<&String> = declared.iter().map(|table| &table.name).collect();
+
     let respell = |name: &mut String| {
         if let Some(known) = names.get(&server.table_key(name)) {
             name.clone_from(known);
         }
+        // A table without a struct gets at least the prefix in the user's spelling.
         if server.has_prefix(name, prefix)
             && name.is_char_boundary(prefix.len())
             && !declared.contains(name)
@@ -32,6 +34,7 @@ pub(super) fn as_declared<'a>(
             name.replace_range(..prefix.len(), prefix);
         }
     };
+
     let mut schema = actual.clone();
     for table in &mut schema.tables {
         respell(&mut table.name);

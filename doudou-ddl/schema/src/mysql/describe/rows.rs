@@ -5,9 +5,10 @@ use crate::dialect::{Misfit, Remedy};
 use crate::mysql::model::ColumnType;
 use crate::mysql::sql::identifier;
 
+/// Returns the kinds of values that the column `stored` can hold, but that `field` can't read.
 pub(crate) fn misfits(field: &Column, stored: &Column) -> Vec<Misfit> {
     let name = identifier(&stored.name);
-    // The rows of the future have the default.
+    // New rows get the default, so it is tested like a stored value.
     let default = match &stored.default {
         Some(DefaultValue::Number(number)) => number,
         Some(DefaultValue::Sql(sql)) if sql.starts_with('\'') => sql,
@@ -22,13 +23,17 @@ pub(crate) fn misfits(field: &Column, stored: &Column) -> Vec<Misfit> {
             vec![Misfit::new(any("NOT IN (0, 1)"), "other numbers than 0 and 1", remedy)]
         }
         (_, Type::Date | Type::DateTime | Type::Instant) => {
-            let zero = Misfit::new(any("LIKE '0000-00-00%'"), "zero dates", Remedy::Optional);
+            let mut misfits = Vec::new();
+            if !stored.nullable {
+                let zero = any("LIKE '0000-00-00%'");
+                misfits.push(Misfit::new(zero, "zero dates", Remedy::Optional));
+            }
             let invalid = format!(
                 "{name} + 0 <> 0 AND (CAST({name} AS char) LIKE '%-00%' \
                  OR dayofmonth({name}) > dayofmonth(last_day(concat(left({name}, 8), '01'))))"
             );
-            let invalid = Misfit::new(invalid, "dates that don't exist", Remedy::None);
-            (!stored.nullable).then_some(zero).into_iter().chain([invalid]).collect()
+            misfits.push(Misfit::new(invalid, "dates that don't exist", Remedy::None));
+            misfits
         }
         (Type::Enum { labels, .. }, Type::Enum { labels: members, .. })
             if !labels.contains(&String::new()) =>

@@ -47,24 +47,32 @@ pub fn describe(
     let understood = by_name(structs.understood);
     let positions: HashMap<_, _> =
         lowered.tables.iter().map(|table| &table.name).zip(0..).collect();
-    let describe = |table: &Table| {
+
+    let mut tables = Vec::new();
+    for table in &actual.tables {
         let Some(&at) = positions.get(&table.name) else {
-            return table.name.starts_with(prefix).then(|| fresh(table));
+            if table.name.starts_with(prefix) {
+                tables.push(fresh(table));
+            }
+            continue;
         };
         let declared: &declared::Table = &structs.declared[at];
         let completed: &Table = &completed[at];
         let understood = understood.get(&*table.name).copied().unwrap_or(completed);
         if means_the_same(understood, table, server) {
-            return Some(spelling::in_order_of(table, declared));
+            tables.push(spelling::in_order_of(table, declared));
+            continue;
         }
+
+        // Columns are compared under the options that the struct is going to have. The options
+        // themselves are compared as it has them now.
         let written = inheriting(understood, &lowered.tables[at], table, server);
         let mut meant = canonical(&written, server);
         meant.options = canonical(understood, server).options;
         let actual = canonical(table, server);
         let comparison = Comparison { declared, completed, meant: &meant, actual: &actual, server };
-        Some(comparison.respell(&fresh(table)))
-    };
-    let mut tables: Vec<_> = actual.tables.iter().filter_map(describe).collect();
+        tables.push(comparison.respell(&fresh(table)));
+    }
     spelling::share_enums(&mut tables, structs.declared);
     tables
 }

@@ -57,6 +57,8 @@ pub(super) fn stated(
     {
         return None;
     }
+
+    // Leave out the display width of an integer, unless the server would tell the two types apart.
     let plain = match ty {
         ColumnType::Integer { kind, unsigned, zerofill, .. } => ColumnType::Integer {
             kind: *kind,

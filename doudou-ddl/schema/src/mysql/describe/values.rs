@@ -12,14 +12,14 @@ pub(super) fn default(
     rust: &Type,
     ty: &ColumnType,
 ) -> declared::DefaultValue {
-    declared::DefaultValue::Sql(match value {
-        DefaultValue::Literal(text) => match (rust, &**text) {
-            (Type::Bool, "0" | "1") => return declared::DefaultValue::Bool(text == "1"),
-            _ if is_number(text) && is_numeric(ty) => {
-                return declared::DefaultValue::Number(text.clone());
-            }
-            (_, text) => sql::string(text),
-        },
+    let sql = match value {
+        DefaultValue::Literal(text) if *rust == Type::Bool && (text == "0" || text == "1") => {
+            return declared::DefaultValue::Bool(text == "1");
+        }
+        DefaultValue::Literal(text) if is_number(text) && is_numeric(ty) => {
+            return declared::DefaultValue::Number(text.clone());
+        }
+        DefaultValue::Literal(text) => sql::string(text),
         DefaultValue::Bits(number) => format!("b'{number:b}'"),
         DefaultValue::Bytes(bytes) => format!("x'{}'", hex::encode(bytes)),
         // With wide columns, an omitted precision would mean that of the column.
@@ -30,7 +30,8 @@ pub(super) fn default(
         }
         DefaultValue::CurrentTimestamp(digits) => current_timestamp(*digits),
         DefaultValue::Expression(expression) => format!("({expression})"),
-    })
+    };
+    declared::DefaultValue::Sql(sql)
 }
 
 /// Writes `CURRENT_TIMESTAMP` with its fractional seconds precision.

@@ -34,22 +34,38 @@ impl Literal<'_> {
     fn hexadecimal(&self) -> String {
         format!("x'{}'", hex::encode(&self.bytes))
     }
+
+    /// Returns a query for its text in UTF-8. It has no row if that text converts to other bytes.
+    fn decoding_query(&self) -> String {
+        let charset = self.charset.unwrap_or_default();
+        let bytes = self.hexadecimal();
+        let text = format!("CONVERT(CONVERT({bytes} USING {charset}) USING utf8mb4)");
+        format!(
+            "SELECT {text} FROM DUAL WHERE CAST(CONVERT({text} USING {charset}) AS BINARY) = {bytes}"
+        )
+    }
 }
 
+/// Returns the string literals of a definition, in order.
 fn literals(sql: &[u8]) -> impl Iterator<Item = Literal<'_>> {
     // The lexer needs UTF-8, so it gets a letter in place of each byte beyond ASCII.
     let ascii: String =
         sql.iter().map(|&byte| if byte.is_ascii() { byte.into() } else { 'x' }).collect();
     let tokens: Vec<_> = lexer::with_comments(&ascii, Syntax::BACKTICKS).collect();
-    let strings = tokens.windows(2).filter(|pair| pair[1].text.starts_with('\''));
-    let literals = strings.map(|pair| {
-        let [before, quoted] = [pair[0].range(), pair[1].range()];
-        let word = str::from_utf8(&sql[before.clone()]).ok().filter(|_| before.end == quoted.start);
-        let charset = word.and_then(|word| word.strip_prefix('_'));
-        let start = charset.map_or(quoted.start, |_| before.start);
-        Literal { place: start..quoted.end, charset, bytes: unescape(&sql[quoted]) }
-    });
-    literals.collect::<Vec<_>>().into_iter()
+
+    let mut literals = Vec::new();
+    for pair in tokens.windows(2).filter(|pair| pair[1].text.starts_with('\'')) {
+        let previous = pair[0].range();
+        let quoted = pair[1].range();
+        // An introducer such as `_gbk` directly precedes the quote.
+        let charset = match str::from_utf8(&sql[previous.clone()]) {
+            Ok(word) if previous.end == quoted.start => word.strip_prefix('_'),
+            _ => None,
+        };
+        let start = if charset.is_some() { previous.start } else { quoted.start };
+        literals.push(Literal { place: start..quoted.end, charset, bytes: unescape(&sql[quoted]) });
+    }
+    literals.into_iter()
 }
 
 /// Returns the charset of the first literal that can't be taken as UTF-8.
@@ -70,20 +86,15 @@ pub(crate) fn garbled_charset<'a>(declared: &'a str, actual: &str) -> Option<&'a
 /// doesn't convert back to the same bytes stays as it is.
 pub(super) async fn decode(connection: &mut Connection, sql: &[u8]) -> Result<Vec<u8>, Error> {
     let foreign: Vec<_> = literals(sql).filter(Literal::is_foreign).collect();
-    let query = |literal: &Literal<'_>| {
-        let charset = literal.charset.unwrap_or_default();
-        let bytes = literal.hexadecimal();
-        let text = format!("CONVERT(CONVERT({bytes} USING {charset}) USING utf8mb4)");
-        format!(
-            "SELECT {text} FROM DUAL WHERE CAST(CONVERT({text} USING {charset}) AS BINARY) = {bytes}"
-        )
-    };
-    let queries: Vec<_> = foreign.iter().map(query).collect();
+    let queries: Vec<_> = foreign.iter().map(Literal::decoding_query).collect();
     let answers = connection.query_each("reading the texts in expressions", &queries).await?;
+
+    // The last literal is replaced first, so that the places of the others stay valid.
     let mut decoded = sql.to_vec();
     for (literal, answer) in foreign.iter().zip(answers).rev() {
         let Ok([row]) = answer.as_deref() else { continue };
         let mut text = string(&row.text(0));
+        // A collation fits only a text in its own charset.
         if sql[literal.place.end..].starts_with(b" collate ") {
             text = format!("convert({text} using {})", literal.charset.unwrap_or_default());
         }

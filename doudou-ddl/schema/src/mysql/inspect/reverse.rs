@@ -35,7 +35,9 @@ pub async fn describe_declared(
         describe::describe(&structs, &actual, prefix, server, mapping)
     };
     let mut tables = describe(&[]);
-    // The differences may be in spelling only.
+
+    // A table may differ from its struct only in the server's spelling. Asking the server costs
+    // statements, so it is done only for the tables that seem to differ.
     let naming = naming(server);
     let structs = naming.index(declared);
     let differs = |table: &&declared::Table| {
@@ -68,11 +70,14 @@ pub async fn inspect_for_structs(
     let server = connection.server().clone();
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, &server));
     let tables: BTreeMap<_, _> = schema.tables.iter().map(by_name).collect();
+
+    // The primary key that MySQL generated is omitted, unless a foreign key refers to it.
     let keys = tables.values().flat_map(|table| &table.foreign_keys);
     let needs_generated_key: BTreeSet<_> = keys
         .filter(|key| key.database.is_none() && key.references == [GENERATED_KEY])
         .map(|key| &key.table)
         .collect();
+
     schema.tables.retain_mut(|original| {
         if !needs_generated_key.contains(&server.table_key(&original.name)) {
             original.remove_generated_key(&server);
@@ -90,6 +95,7 @@ pub async fn inspect_for_structs(
                 inexpressible.push(Kept { table: original.name.clone(), reason });
                 return false;
             }
+            // A parent that is omitted does exist.
             if parent.is_none()
                 && !inexpressible.iter().any(|kept| server.table_key(&kept.table) == key.table)
             {

@@ -23,6 +23,7 @@ pub(super) async fn recover(
     declared: Option<&Table>,
 ) -> Result<(), Error> {
     for column in &mut table.columns {
+        // A charset with fewer than four bytes per character can't hold the hidden characters.
         let charset = column.charset.as_ref().or(table.options.charset.as_ref());
         let width = charset.and_then(|name| connection.server().charsets.widths.get(name));
         if width.is_some_and(|width| *width < 4) {
@@ -37,11 +38,13 @@ pub(super) async fn recover(
         {
             column.default = Some(DefaultValue::Literal(text.to_owned()));
         }
-        let members = read_members(connection, &table.name, column).await?;
-        let default = read_default(connection, &table.name, column).await?;
-        if members && default {
+
+        let are_members_exact = read_members(connection, &table.name, column).await?;
+        let is_default_exact = read_default(connection, &table.name, column).await?;
+        if are_members_exact && is_default_exact {
             continue;
         }
+
         connection.warn(format!(
             "`{}`.`{}`: a `?` in the default or members may stand for a character that the server \
              does not show, such as an emoji; grant SELECT and CREATE TEMPORARY TABLES to read it",
@@ -74,14 +77,19 @@ pub(crate) fn restore(shown: &mut Column, declared: &Column) {
 /// Whether MySQL may have replaced bytes with `?` while converting a result of `SHOW CREATE TABLE`:
 /// in expressions and, in older versions, in the defaults of binary columns.
 fn is_masked(rows: &[Row], server: &Server) -> bool {
-    let has_bytes = |line: &str| {
-        line.contains("_binary'") || line.contains("binary(") && line.contains(" DEFAULT '")
-    };
-    let masked = |line: &str| line.contains("????") || line.contains('?') && has_bytes(line);
-    !server.is_mariadb()
-        && rows.iter().map(|row| row.text(1)).any(|create| {
-            create.lines().any(masked) || literals::foreign_charset(create.as_bytes()).is_some()
-        })
+    if server.is_mariadb() {
+        return false;
+    }
+    rows.iter().any(|row| {
+        let create = row.text(1);
+        create.lines().any(is_masked_line) || literals::foreign_charset(create.as_bytes()).is_some()
+    })
+}
+
+fn is_masked_line(line: &str) -> bool {
+    let has_binary_default = line.contains("binary(") && line.contains(" DEFAULT '");
+    let has_bytes = line.contains("_binary'") || has_binary_default;
+    line.contains("????") || (has_bytes && line.contains('?'))
 }
 
 /// Runs a repeatable batch with `SHOW CREATE TABLE` statements. If a result is masked, runs the
@@ -95,12 +103,15 @@ pub(crate) async fn show_each(
     if !answers.iter().flatten().any(|rows| is_masked(rows, connection.server())) {
         return Ok(answers);
     }
+
     statements.insert(0, "SET character_set_results = binary".to_owned());
     statements.push("SET character_set_results = utf8mb4".to_owned());
     let unconverted = connection.query_each(doing, &statements).await?;
+    // The first answer is that of the `SET`. If it failed, the others are converted again.
     if unconverted.first().is_some_and(Result::is_err) {
         return Ok(answers);
     }
+
     for (answer, mut raw) in answers.iter_mut().zip(unconverted.into_iter().skip(1)) {
         if !answer.as_ref().is_ok_and(|rows| is_masked(rows, connection.server())) {
             continue;
@@ -128,6 +139,8 @@ async fn read_members(
     if !members.iter().any(|member| member.contains('?')) {
         return Ok(true);
     }
+
+    // A member can be stored by its number: its bit in a set, or its position from 1 in an enum.
     let number = |n| if is_set { format!("1 << {n}") } else { format!("{n} + 1") };
     let numbers: Vec<_> = (0..members.len()).map(number).collect();
     let stored = store_in_copy(connection, table, &column.name, &numbers).await?;
@@ -150,6 +163,7 @@ async fn read_default(
     if !default.contains('?') || as_utf8mb3(default) != *default {
         return Ok(true);
     }
+
     // This needs only SELECT, but returns NULL for a NOT NULL column of an empty table.
     let query = format!(
         "SELECT DEFAULT(t.{}) FROM (SELECT 1) AS one LEFT JOIN {} AS t ON TRUE LIMIT 1",
@@ -194,5 +208,6 @@ async fn store_in_copy(
     );
     let sets = connection.query(batch).await.sets;
     connection.query_each(DOING, &[format!("DROP TEMPORARY TABLE IF EXISTS {COPY}")]).await?;
+    // The third result is that of the `SELECT`. It is missing if a statement has failed.
     Ok(sets.get(2).map(|rows| rows.iter().map(|row| row.text(0)).collect()))
 }

@@ -44,6 +44,7 @@ impl Connection {
     ) -> Result<bool, Error> {
         let Opened { mut batcher, session, .. } = mysql::open::<SessionVariables>(other).await?;
         let lock = string(&format!("doudou-ddl:same:{nonce:016x}"));
+
         // Galera may refuse named locks, but each start of a node has a random id.
         let own_node = self.session.node.galera.as_ref().map(|galera| galera.id.clone());
         let holder = if own_node.is_some() {

@@ -51,7 +51,7 @@ impl Connection {
 
     /// Returns the rows of the last statement, or `None` if another session held a lock.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
-        // A read that waits keeps no request waiting.
+        // A read may wait longer for a lock, because no request queues behind it.
         let mut answer = if is_single_read(sql) {
             self.query(sql.to_owned()).await
         } else {
@@ -62,14 +62,17 @@ impl Connection {
             return Ok(Some(rows.iter().map(Row::texts).collect()));
         };
         self.query("ROLLBACK; UNLOCK TABLES".to_owned()).await;
-        let cure = match error::code(&failure) {
-            _ if error::is_busy(&failure) => return Ok(None),
+        if error::is_busy(&failure) {
+            return Ok(None);
+        }
+
+        let code = error::code(&failure);
+        let cure = match code {
             Some(NEEDS_SUPER) => "; set `log_bin_trust_function_creators = 1` on the server",
             Some(DENIED) => "; grant the account that right",
             _ => "",
         };
         let doing = doing.to_owned();
-        let code = error::code(&failure);
         Err(Error::Server { doing, code, message: error::describe(&failure) + cure })
     }
 }

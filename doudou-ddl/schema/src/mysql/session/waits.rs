@@ -21,6 +21,7 @@ impl Connection {
         self.query_waiting(sql, LOCK_ATTEMPT_TIMEOUT).await
     }
 
+    /// Runs statements that each wait at most `wait` for a lock, and then restores the timeouts.
     async fn query_waiting(&mut self, sql: &str, wait: Duration) -> Answer {
         let usual = session::lock_wait_seconds(self.options().lock_wait_timeout, self.server());
         let short = usual.min(wait.max(LOCK_ATTEMPT_TIMEOUT).as_secs());
@@ -49,6 +50,7 @@ impl Connection {
                 format!("ALTER TABLE {name} COMMENT={}, ALGORITHM=INPLACE", string(&row.text(0)));
             probe = self.query_yielding(&same).await;
         }
+        // Give up if the table stayed busy. A refused probe shows nothing, so the statement runs.
         if probe.error.as_ref().is_some_and(|failure| !error::is_refusal(failure)) {
             return probe;
         }

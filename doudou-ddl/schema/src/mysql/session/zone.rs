@@ -22,10 +22,12 @@ impl Connection {
         Options { declared_zone: self.declared_zone().map(str::to_owned), ..options.clone() }
     }
 
+    /// Returns SQL whose readings of the clock give the time in the declared zone.
     pub(crate) fn with_clock(&self, sql: String) -> String {
         self.session.clock.as_ref().map(|clock| clock.correct(&sql).into_owned()).unwrap_or(sql)
     }
 
+    /// Returns a message if SQL converts times in the zone of the session, and that is wrong.
     pub(crate) fn wrong_conversion(&self, sql: &str) -> Option<String> {
         let offset = self.session.clock.as_ref().filter(|clock| clock.is_wrong)?.offset();
         let name =
@@ -38,7 +40,8 @@ impl Connection {
         ))
     }
 
-    /// A wrong clock is replaced by an offset, which is the same in every session.
+    /// Whether the current time in stored SQL depends on the zone of the writing session. It doesn't
+    /// if the clock is wrong: that is replaced by an offset, which is the same in every session.
     pub(crate) fn follows_writers_zone(&self) -> bool {
         self.session.clock.as_ref().is_some_and(|clock| !clock.is_wrong)
     }

@@ -18,44 +18,36 @@ pub(crate) enum KeyChecks {
 impl KeyChecks {
     /// Chooses the proof. `is_locked` says that no row has changed since the old keys were dropped.
     pub(crate) fn choose(statement: &Statement, [old, new]: [&Table; 2], is_locked: bool) -> Self {
-        let changes = |sign, object: Object<&str>| {
-            let mut changes = statement.changes.iter();
-            changes.any(|change| change.sign() == sign && change.object() == object)
-        };
         let mut keys: Vec<_> = added_keys(statement, new).cloned().collect();
         if keys.is_empty() {
-            // While they check keys, the servers refuse to copy such a column.
-            let becomes_required = |name: &String| {
-                changes(Sign::Change, Object::Column(name))
-                    && old.column(name).is_some_and(|column| column.nullable)
-                    && new.column(name).is_some_and(|column| !column.nullable)
-            };
+            // While they check keys, the servers refuse to copy a column of a key that becomes
+            // required.
             let mut columns = new.foreign_keys.iter().flat_map(|key| &key.columns);
-            return if columns.any(becomes_required) { Self::Needless } else { Self::On };
+            let needs_checks_off =
+                columns.any(|name| becomes_required(statement, [old, new], name));
+            return if needs_checks_off { Self::Needless } else { Self::On };
         }
         if keys.iter().any(|key| sets_required_null(key, old)) {
             return Self::On;
         }
+
+        // Keep only the keys that an existing row may violate.
+        keys.retain(|key| {
+            // A renamed key is dropped by the same statement, or else under the lock.
+            let has_held = is_renamed(statement, key)
+                || (is_locked
+                    && old.foreign_keys.iter().any(|former| former.has_same_columns(key)));
+            let is_null_in_all_rows = key.database.is_none()
+                && key.columns.iter().any(|name| is_added_as_null(statement, new, name));
+            !has_held && !is_null_in_all_rows
+        });
+
         // Without its checks, the server also accepts a missing parent. A count has read the parent.
         let is_counted = statement.changes.iter().all(|change| match change.object() {
             Object::ForeignKey(_) => {
                 change.sign() == Sign::Remove || change.at_stake.is_some() || change.follows_rename
             }
             _ => true,
-        });
-        let is_null = |name: &String| {
-            changes(Sign::Add, Object::Column(name))
-                && new.column(name).is_some_and(|column| {
-                    column.nullable && column.default.is_none() && column.generated.is_none()
-                })
-        };
-        // A renamed key is dropped by the same statement, or else under the lock.
-        let has_held = |key: &ForeignKey| {
-            let mut former = old.foreign_keys.iter();
-            is_renamed(statement, key) || is_locked && former.any(|old| old.has_same_columns(key))
-        };
-        keys.retain(|key| {
-            !(has_held(key) || key.database.is_none() && key.columns.iter().any(is_null))
         });
         if keys.is_empty() {
             Self::Needless
@@ -65,6 +57,26 @@ impl KeyChecks {
             Self::Afterwards(keys)
         }
     }
+}
+
+fn has_column_change(statement: &Statement, sign: Sign, column: &str) -> bool {
+    let mut changes = statement.changes.iter();
+    changes.any(|change| change.sign() == sign && change.object() == Object::Column(column))
+}
+
+/// Whether a statement makes an optional column `NOT NULL`.
+fn becomes_required(statement: &Statement, [old, new]: [&Table; 2], name: &str) -> bool {
+    has_column_change(statement, Sign::Change, name)
+        && old.column(name).is_some_and(|column| column.nullable)
+        && new.column(name).is_some_and(|column| !column.nullable)
+}
+
+/// Whether a statement adds a column of the `new` table that is `NULL` in all existing rows.
+fn is_added_as_null(statement: &Statement, new: &Table, name: &str) -> bool {
+    has_column_change(statement, Sign::Add, name)
+        && new.column(name).is_some_and(|column| {
+            column.nullable && column.default.is_none() && column.generated.is_none()
+        })
 }
 
 /// Whether a statement adds a key only because of a rename.

@@ -58,8 +58,15 @@ pub(crate) struct Steps {
     pub(crate) locked: BTreeSet<String>,
 }
 
-/// The canonical form of each changed table before and after the plan. New tables have only one.
-type Tables = BTreeMap<String, (Option<Table>, Table)>;
+/// The canonical forms of a table that a plan creates or changes.
+struct Forms {
+    /// The form before the plan. `None` for a new table.
+    old: Option<Table>,
+    new: Table,
+}
+
+/// The tables that a plan creates or changes, by their new names.
+type Tables = BTreeMap<String, Forms>;
 
 impl Steps {
     /// `changed` are the declared tables that the plan creates or changes.
@@ -76,10 +83,11 @@ impl Steps {
             .map(|table| {
                 let old = existing(table).map(|old| spellings.canonical(old));
                 let new = spellings.canonical(table);
-                (new.name.clone(), (old, new))
+                (new.name.clone(), Forms { old, new })
             })
             .collect::<Tables>();
-        let gap = gap(plan, &tables);
+        let locked_range = while_keys_are_missing(plan, &tables);
+
         let mut locked = BTreeSet::new();
         let mut by_sql = HashMap::new();
         let mut alters = HashMap::<_, Vec<_>>::new();
@@ -93,37 +101,39 @@ impl Steps {
                 algorithm: None,
                 must_copy: false,
                 key_checks: KeyChecks::On,
-                is_locked: gap.contains(&number),
+                is_locked: locked_range.contains(&number),
             };
             if step.is_locked {
                 locked.insert(identifier(&statement.table));
-                let keys = table.into_iter().flat_map(|(_, new)| added_keys(statement, new));
-                locked.extend(keys.map(foreign_keys::parent));
+                if let Some(Forms { new, .. }) = table {
+                    locked.extend(added_keys(statement, new).map(foreign_keys::parent));
+                }
             }
-            if let Some((Some(old), new)) = table.filter(|_| statement.effect() == Effect::Alter) {
-                step.alter(statement, [old, new], server, has_copied);
-                has_copied |= step.is_locked
-                    && step.method == Method::Copy
-                    && !statement.changes.iter().all(|change| widens_integer(change, [old, new]));
-                alters.entry(&statement.table).or_default().push(statement.clone());
-            } else if statement.alter
-                && table.is_some_and(|(old, new)| {
-                    old.is_none() && added_keys(statement, new).next().is_some()
-                })
-            {
-                // The table is new, so this copy blocks no other session.
-                step.cost = Cost::plain(None, Work::Rewrite, None);
+
+            match table {
+                Some(Forms { old: Some(old), new }) if statement.effect() == Effect::Alter => {
+                    step.alter(statement, [old, new], server, has_copied);
+                    has_copied |= step.is_locked
+                        && step.method == Method::Copy
+                        && !statement
+                            .changes
+                            .iter()
+                            .all(|change| widens_integer(change, [old, new]));
+                    alters.entry(&statement.table).or_default().push(statement.clone());
+                }
+                Some(Forms { old: None, new })
+                    if statement.alter && added_keys(statement, new).next().is_some() =>
+                {
+                    // The table is new, so this copy blocks no other session.
+                    step.cost = Cost::plain(None, Work::Rewrite, None);
+                }
+                _ => {}
             }
             by_sql.insert(statement.sql.clone(), step);
         }
-        let mut key_columns = BTreeMap::<_, Vec<String>>::new();
-        for table in &actual.tables {
-            for key in &table.foreign_keys {
-                key_columns.entry(&table.name).or_default().extend_from_slice(&key.columns);
-                key_columns.entry(&key.table).or_default().extend_from_slice(&key.references);
-            }
-        }
-        let altered = tables.into_iter().filter_map(|(name, (old, new))| {
+
+        let mut key_columns = key_columns_by_table(actual);
+        let altered = tables.into_iter().filter_map(|(name, Forms { old, new })| {
             let statements = alters.remove(&name)?;
             let stored = existing(&new)?.clone();
             let key_columns = key_columns.remove(&stored.name).unwrap_or_default();
@@ -160,7 +170,8 @@ impl Steps {
 }
 
 impl Step {
-    /// Completes the step of an existing table.
+    /// Completes the step of an existing table. `has_copied` says that an earlier statement under the
+    /// lock has copied a table, which may have changed its values.
     fn alter(
         &mut self,
         statement: &Statement,
@@ -173,13 +184,18 @@ impl Step {
         } else {
             Method::of(&statement.changes, [old, new], server)
         };
+
+        // The server checks new keys itself if it copies the table anyway, or if the values may have
+        // changed since the old keys were dropped.
         let adds_keys = added_keys(statement, new).next().is_some();
         let may_have_other_values = self.is_locked
             && has_copied
             && !added_keys(statement, new).all(|key| foreign_keys::is_renamed(statement, key));
-        if !adds_keys || method != Method::Copy && !may_have_other_values {
+        let server_checks_keys = adds_keys && (method == Method::Copy || may_have_other_values);
+        if !server_checks_keys {
             self.key_checks = KeyChecks::choose(statement, [old, new], self.is_locked);
         }
+
         self.must_copy =
             is_lossy(statement) || adds_keys && matches!(self.key_checks, KeyChecks::On);
         self.set_method(statement, method, true);
@@ -196,6 +212,8 @@ impl Step {
             method = Method::Copy;
         }
         self.method = method;
+
+        // The cost includes the validation of the keys, which reads all rows.
         if matches!(self.key_checks, KeyChecks::Afterwards(_)) {
             method = method.max(Method::Scan);
         }
@@ -204,16 +222,30 @@ impl Step {
             Method::Scan | Method::BlockingScan => Work::Scan,
             Method::Rebuild | Method::Copy => Work::Rewrite,
         };
-        let lock = match method {
+        let mut lock = match method {
             _ if self.is_locked || is_lossy(statement) => Some(TableLock::AccessExclusive),
             Method::Definition => None,
             Method::Scan | Method::Rebuild => Some(TableLock::ShareUpdateExclusive),
             Method::BlockingScan | Method::Copy => Some(TableLock::Share),
         };
         let blocks_cluster = self.cost.blocks_cluster;
-        let lock = lock.max(blocks_cluster.then_some(TableLock::Share));
+        if blocks_cluster {
+            lock = lock.max(Some(TableLock::Share));
+        }
         self.cost = Cost { is_estimate, blocks_cluster, ..Cost::plain(lock, work, None) };
     }
+}
+
+/// Returns the columns of each table that are on either side of a foreign key.
+fn key_columns_by_table(schema: &Schema) -> BTreeMap<&String, Vec<String>> {
+    let mut columns = BTreeMap::<_, Vec<String>>::new();
+    for table in &schema.tables {
+        for key in &table.foreign_keys {
+            columns.entry(&table.name).or_default().extend_from_slice(&key.columns);
+            columns.entry(&key.table).or_default().extend_from_slice(&key.references);
+        }
+    }
+    columns
 }
 
 /// Whether a change leaves every number in a column as it is.
@@ -232,25 +264,28 @@ pub(crate) fn lock_tables(names: BTreeSet<String>) -> String {
     format!("LOCK TABLES {} WRITE", names.into_iter().collect::<Vec<_>>().join(" WRITE, "))
 }
 
-/// Returns the statements from the first drop of a key that is added again to the last addition.
-fn gap(plan: &Plan, tables: &Tables) -> Range<usize> {
+/// Returns the positions of the statements from the first drop of a foreign key that is added again
+/// to the last such addition. The range is empty if there is no such key.
+fn while_keys_are_missing(plan: &Plan, tables: &Tables) -> Range<usize> {
+    // The position and the name of each drop so far, by table.
     let mut drops = HashMap::<_, Vec<_>>::new();
-    let mut gap = plan.statements.len()..0;
+    let mut range = plan.statements.len()..0;
     for (number, statement) in plan.statements.iter().enumerate() {
-        let Some((Some(old), new)) = tables.get(&statement.table) else { continue };
+        let Some(Forms { old: Some(old), new }) = tables.get(&statement.table) else { continue };
         let earlier = drops.entry(&statement.table).or_default();
         for key in added_keys(statement, new) {
             for &(dropped_at, name) in earlier.iter() {
-                let has_columns = |former| has_columns_of(key, former, new);
-                if same_name(name, &key.name) || old.foreign_key(name).is_none_or(has_columns) {
-                    gap = gap.start.min(dropped_at)..number + 1;
+                let is_added_again = same_name(name, &key.name)
+                    || old.foreign_key(name).is_none_or(|former| has_columns_of(key, former, new));
+                if is_added_again {
+                    range = range.start.min(dropped_at)..number + 1;
                 }
             }
         }
         let dropped = changed_keys(statement).filter(|(_, is_dropped)| *is_dropped);
         earlier.extend(dropped.map(|(name, _)| (number, name)));
     }
-    gap
+    range
 }
 
 /// Whether a key of `table` has all columns of a former key, which may have had other names.

@@ -1,4 +1,4 @@
-//! What a connection has learned by trying statements on an empty table.
+//! The results of trying a plan's statements on an empty table.
 
 use std::collections::HashMap;
 
@@ -11,7 +11,8 @@ pub(crate) const SCRATCH: &str = "_doudou_ddl_scratch";
 /// The trials of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
-    /// Whether each plan is tried. Otherwise only a table is whose cost was asked for.
+    /// Whether all statements of each plan are tried. Otherwise a table is tried only when its cost
+    /// is asked for.
     pub(crate) is_on: bool,
     pub(crate) wrapper: Option<Wrapper>,
     /// The result for the SQL of each statement, until a plan runs. `None` if its trial failed.

@@ -39,6 +39,7 @@ pub(super) fn remove_dead_socket(command: &Command, database: &str, table: &str)
         use std::os::unix::net::UnixStream;
         use std::{fs, io};
 
+        // The path is the word after the option, with a space or `=` between them.
         let words = command.get_args().filter_map(|word| word.to_str());
         let mut rest = words
             .flat_map(|word| word.splitn(2, '='))

@@ -35,88 +35,125 @@ impl Copying<'_> {
     /// Returns the reason why a statement can't be handed to the wrapper.
     pub(super) fn hazard(&self, statement: &Statement, step: &Step) -> Option<String> {
         let Self { wrapper, table, server, .. } = *self;
-        let mut triggers = table.stored.triggers.iter().filter(|name| !is_of_tool(name));
-        let has_zone =
+        if step.is_locked {
+            return Some("a foreign key is dropped and added again under a lock".to_owned());
+        }
+
+        let has_timestamp =
             table.old.columns.iter().any(|column| matches!(column.ty, ColumnType::Timestamp(_)));
-        let may_shift =
-            has_zone && table.new.columns.iter().any(|column| column.generated.is_some());
-        let keeps_triggers = wrapper.mentions("-preserve-triggers")
-            || wrapper.mentions("-include-triggers") && wrapper.mentions("-trigger-suffix");
-        Some(if step.is_locked {
-            "a foreign key is dropped and added again under a lock".to_owned()
-        } else if statement.setting.is_some() || may_shift && !self.is_in_utc {
-            "the tool's `time_zone` could change generated values".to_owned()
-        } else if statement.table.contains([',', '=']) {
-            "the tool could misread the table's name".to_owned()
-        } else if let Some(name) =
-            misread(&table.stored, server).or_else(|| misread(&table.new, server))
-        {
-            format!(
+        let may_depend_on_zone =
+            has_timestamp && table.new.columns.iter().any(|column| column.generated.is_some());
+        if statement.setting.is_some() || (may_depend_on_zone && !self.is_in_utc) {
+            return Some("the tool's `time_zone` could change generated values".to_owned());
+        }
+
+        if statement.table.contains([',', '=']) {
+            return Some("the tool could misread the table's name".to_owned());
+        }
+        if let Some(name) = misread(&table.stored, server).or_else(|| misread(&table.new, server)) {
+            return Some(format!(
                 "the tool could leave `{name}` empty, because of a backtick in its name, or the \
                  word \"generated\" in its comment or definition; reword that in an earlier sync"
-            )
-        } else if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
-            "a trigger keeps two columns equal for an unfinished rename or backfill".to_owned()
-        } else if let Some(name) = triggers.next().filter(|_| !keeps_triggers) {
-            format!(
+            ));
+        }
+
+        let mut triggers = table.stored.triggers.iter().filter(|name| !is_of_tool(name));
+        if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
+            let reason = "a trigger keeps two columns equal for an unfinished rename or backfill";
+            return Some(reason.to_owned());
+        }
+        let keeps_triggers = wrapper.mentions("-preserve-triggers")
+            || (wrapper.mentions("-include-triggers") && wrapper.mentions("-trigger-suffix"));
+        if !keeps_triggers && let Some(name) = triggers.next() {
+            return Some(format!(
                 "the trigger `{name}` needs `--preserve-triggers`, or with gh-ost \
                  `--include-triggers` and `--trigger-suffix`"
-            )
-        } else if let Some(reason) = self.of_table(statement) {
-            reason.to_owned()
-        } else {
-            let describe =
-                |change: &Change| Some(format!("{}: {}", change.object(), self.of_change(change)?));
-            statement.changes.iter().find_map(describe)?
+            ));
+        }
+
+        if let Some(reason) = self.of_table(statement) {
+            return Some(reason.to_owned());
+        }
+        statement.changes.iter().find_map(|change| {
+            let reason = self.of_change(change)?;
+            Some(format!("{}: {reason}", change.object()))
         })
     }
 
+    /// Whether the command names gh-ost, or may be a script around it. On MariaDB, which gh-ost
+    /// doesn't support, a script is taken for pt-online-schema-change.
     fn may_be_gh_ost(&self) -> bool {
         !self.wrapper.mentions("pt-online-schema-change")
             && (!self.server.is_mariadb() || self.wrapper.mentions("gh-ost"))
     }
 
+    /// Returns the reason why the tool can't copy the table, whichever of its parts change.
     fn of_table(&self, statement: &Statement) -> Option<&'static str> {
-        let Altered { old, new, stored, key_columns, .. } = self.table;
-        let is_gh_ost = self.wrapper.mentions("gh-ost");
-        let numbered = format!("{}_chk_", stored.name);
-        let mut checks = stored.checks.iter().filter_map(|check| check.name.as_ref());
-        let is_bare_timestamp = |column: &Column| {
-            matches!(column.ty, ColumnType::Timestamp(_))
-                && !column.nullable
-                && column.default.is_none()
-        };
-        let mut texts = lexer::with_comments(&statement.sql, Syntax::BACKTICKS);
-        Some(if !row_keys(old).any(|key| row_keys(new).any(|kept| kept.parts == key.parts)) {
-            "the tool needs a primary key, or a unique index without NULL, that stays as it is"
-        } else if stored.columns.iter().any(is_shown_wrongly) {
-            "the tool would misread an emoji or a byte in a variant or a default"
-        } else if self.has_implicit_timestamps && new.columns.iter().any(is_bare_timestamp) {
-            "without `explicit_defaults_for_timestamp`, the tool would give a timestamp a default"
-        } else if has_foreign_text(old) {
-            "the tool would misread a text in an expression, beside a column that isn't UTF-8"
-        } else if !is_gh_ost
-            && let Some(reason) = row_keys(old)
-                .next()?
-                .columns()
-                .find_map(|name| self.of_chunk_key(old.column(name)?))
+        let Altered { old, new, stored, .. } = self.table;
+        let keeps_row_key =
+            row_keys(old).any(|key| row_keys(new).any(|kept| kept.parts == key.parts));
+        if !keeps_row_key {
+            return Some(
+                "the tool needs a primary key, or a unique index without NULL, that stays as it is",
+            );
+        }
+        if stored.columns.iter().any(is_shown_wrongly) {
+            return Some("the tool would misread an emoji or a byte in a variant or a default");
+        }
+        if self.has_implicit_timestamps && new.columns.iter().any(is_bare_timestamp) {
+            return Some(
+                "without `explicit_defaults_for_timestamp`, the tool would give a timestamp a default",
+            );
+        }
+        if has_foreign_text(old) {
+            return Some(
+                "the tool would misread a text in an expression, beside a column that isn't UTF-8",
+            );
+        }
+
+        if !self.wrapper.mentions("gh-ost") {
+            let chunk_key = row_keys(old).next()?;
+            let reason = chunk_key.columns().find_map(|name| self.of_chunk_key(old.column(name)?));
+            if reason.is_some() {
+                return reason;
+            }
+        }
+        if self.may_be_gh_ost() { self.of_table_in_gh_ost(statement) } else { None }
+    }
+
+    /// Like [`Self::of_table`], for the reasons that only gh-ost has.
+    fn of_table_in_gh_ost(&self, statement: &Statement) -> Option<&'static str> {
+        let Altered { old, stored, key_columns, .. } = self.table;
+        // gh-ost itself stops before the copy in these cases, so a script needn't be refused.
+        if self.wrapper.mentions("gh-ost") {
+            if self.server.is_mariadb() {
+                return Some("gh-ost needs MySQL; use pt-online-schema-change on MariaDB");
+            }
+            if !key_columns.is_empty() {
+                return Some("gh-ost supports no table on either side of a foreign key");
+            }
+        }
+
+        // MySQL gives an unnamed check this prefix and a number.
+        let generated_prefix = format!("{}_chk_", stored.name);
+        let mut check_names = stored.checks.iter().filter_map(|check| check.name.as_ref());
+        if !self.server.is_mariadb() && check_names.any(|name| !name.starts_with(&generated_prefix))
         {
-            reason
-        } else if !self.may_be_gh_ost() {
-            return None;
-        } else if is_gh_ost && self.server.is_mariadb() {
-            "gh-ost needs MySQL; use pt-online-schema-change on MariaDB"
-        } else if is_gh_ost && !key_columns.is_empty() {
-            "gh-ost supports no table on either side of a foreign key"
-        } else if !self.server.is_mariadb() && checks.any(|name| !name.starts_with(&numbered)) {
-            "gh-ost would replace the names of the table's checks"
-        } else if old.columns.iter().any(|column| column.ty == ColumnType::Json) {
-            "gh-ost changes numbers in JSON that is written during the copy, such as 1.0 to 1"
-        } else if texts.any(|text| text.text.to_lowercase().contains("alter table")) {
-            "gh-ost would take \"alter table\" in a comment or default for the statement"
-        } else {
-            return None;
-        })
+            return Some("gh-ost would replace the names of the table's checks");
+        }
+        if old.columns.iter().any(|column| column.ty == ColumnType::Json) {
+            return Some(
+                "gh-ost changes numbers in JSON that is written during the copy, such as 1.0 to 1",
+            );
+        }
+        // Only a quoted text or a comment has both words in one token.
+        let mut tokens = lexer::with_comments(&statement.sql, Syntax::BACKTICKS);
+        if tokens.any(|token| token.text.to_lowercase().contains("alter table")) {
+            return Some(
+                "gh-ost would take \"alter table\" in a comment or default for the statement",
+            );
+        }
+        None
     }
 
     /// Judges a column of the key by which pt-online-schema-change divides the rows.
@@ -167,9 +204,12 @@ impl Copying<'_> {
     }
 
     fn of_new_column(&self, column: &Column) -> Option<&'static str> {
+        if column.auto_increment {
+            return Some(NUMBERS);
+        }
+        // A default depends on the zone if it converts between an instant and a local time.
         let is_instant = matches!(column.ty, ColumnType::Timestamp(_));
         let follows_zone = match &column.default {
-            _ if column.auto_increment => return Some(NUMBERS),
             None if !column.nullable && column.generated.is_none() => {
                 return Some("without a default, all writes would fail during the copy");
             }
@@ -192,6 +232,7 @@ impl Copying<'_> {
                 (old.charset.as_deref(), new.charset.as_deref()),
                 (Some("ascii" | "utf8" | "utf8mb3"), Some("utf8mb4"))
             );
+        // The conversions for which gh-ost is known to write the same values as the server.
         let is_known = match (&old.ty, &new.ty) {
             (T::Set(_), _) => return Some("the tool could lose the values of a set"),
             (T::Timestamp(_), _) | (_, T::Timestamp(_)) if !self.is_in_utc => return Some(ZONE),
@@ -211,9 +252,16 @@ impl Copying<'_> {
             | (T::Time(_), T::Time(_)) => true,
             _ => false,
         };
-        (self.may_be_gh_ost() && !(is_known && keeps_bytes))
-            .then_some("gh-ost may convert a concurrent write otherwise than the server does")
+        if self.may_be_gh_ost() && !(is_known && keeps_bytes) {
+            return Some("gh-ost may convert a concurrent write otherwise than the server does");
+        }
+        None
     }
+}
+
+/// Whether a column is a required `timestamp` without a default.
+fn is_bare_timestamp(column: &Column) -> bool {
+    matches!(column.ty, ColumnType::Timestamp(_)) && !column.nullable && column.default.is_none()
 }
 
 /// Returns the indexes by which a tool can find a row.
@@ -227,24 +275,30 @@ fn row_keys(table: &Table) -> impl Iterator<Item = &Index> {
 
 /// Returns an ordinary column that pt-online-schema-change may not copy.
 fn misread<'a>(table: &'a Table, server: &Server) -> Option<&'a str> {
-    let found = table.columns.iter().filter(|column| column.generated.is_none()).find(|column| {
+    for column in table.columns.iter().filter(|column| column.generated.is_none()) {
         let check = table.checks.iter().find(|check| check.column.as_ref() == Some(&column.name));
         let text = sql::column(column, check, server);
         let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-        column.name.contains('`') || words.any(|word| word.eq_ignore_ascii_case("generated"))
-    });
-    found.map(|column| &*column.name)
+        if column.name.contains('`') || words.any(|word| word.eq_ignore_ascii_case("generated")) {
+            return Some(&column.name);
+        }
+    }
+    None
 }
 
 /// Whether the server shows `?` or raw bytes in a column's definition, from which the tools work.
 fn is_shown_wrongly(column: &Column) -> bool {
     let has_emoji = |text: &String| text.chars().any(|letter| letter > '\u{ffff}');
-    matches!(&column.ty, ColumnType::Enum(labels) | ColumnType::Set(labels) if labels.iter().any(has_emoji))
-        || match &column.default {
-            Some(DefaultValue::Literal(text) | DefaultValue::Expression(text)) => has_emoji(text),
-            Some(DefaultValue::Bytes(bytes)) => !bytes.is_ascii(),
-            _ => false,
-        }
+    let in_labels = match &column.ty {
+        ColumnType::Enum(labels) | ColumnType::Set(labels) => labels.iter().any(has_emoji),
+        _ => false,
+    };
+    let in_default = match &column.default {
+        Some(DefaultValue::Literal(text) | DefaultValue::Expression(text)) => has_emoji(text),
+        Some(DefaultValue::Bytes(bytes)) => !bytes.is_ascii(),
+        _ => false,
+    };
+    in_labels || in_default
 }
 
 /// Whether the server may show an expression of the table in another charset than UTF-8.

@@ -73,7 +73,8 @@ impl Marker {
         Ok((Self { file, is_written: false }, lock))
     }
 
-    /// Writes down when the tool has created its first trigger.
+    /// Writes down when the tool has created its first trigger. Each call sends a query, which keeps
+    /// the session alive.
     pub(crate) async fn note(&mut self, connection: &mut Connection, table: &str) {
         if self.is_written {
             connection.query("DO 0".to_owned()).await;
@@ -100,7 +101,8 @@ async fn suspects(connection: &mut Connection, plan: &Plan) -> Vec<String> {
     found.map(|table| table.name.clone()).collect()
 }
 
-/// Clears the tables of a plan. A change beside a running tool would be lost in its swap.
+/// Removes the leftovers on the tables of a plan. Fails if a tool may still be copying one, because
+/// a change of that table would be lost when the tool swaps in its copy.
 pub(crate) async fn clear(connection: &mut Connection, plan: &Plan) -> Result<(), Error> {
     for table in suspects(connection, plan).await {
         let cleared = clear_table(connection, &table).await;
@@ -135,46 +137,76 @@ pub(super) async fn clear_table(connection: &mut Connection, table: &str) -> Res
     if gh_ost::is_copying(connection, table).await {
         return Err("gh-ost is copying it; let it finish or end it, and run again".to_owned());
     }
+
     let marker = fs::read_to_string(&path).unwrap_or_default();
-    let [ghost, changelog] = ["gho", "ghc"].map(|suffix| gh_ost::name(table, suffix));
-    if connection.catalogue(&changelog, "1").await.is_some() {
-        let sql =
-            format!("DROP TABLE IF EXISTS {}, {}", identifier(&ghost), identifier(&changelog));
-        // A gh-ost that its user has throttled writes no heartbeats.
-        if marker != NO_GHOST {
-            return Err(format!(
-                "gh-ost is paused, or was killed; if it no longer runs on any machine, run: {sql}"
-            ));
-        }
-        remove(connection, &ghost, &sql).await?;
-    }
-    let mut found = triggers(connection, table).await;
-    found.retain(|name, _| is_of_tool(name));
-    if let Some(first) = found.values().next() {
-        let copy = first.body.split_once("`.`").and_then(|(_, rest)| rest.split_once("` "));
-        let copy =
-            copy.map_or_else(|| format!("_{table}_new"), |(name, _)| name.replace("``", "`"));
-        // While a trigger is left, writes fail without the copy.
-        let drops =
-            found.keys().rev().map(|name| format!("DROP TRIGGER IF EXISTS {}; ", identifier(name)));
-        let sql =
-            format!("{}DROP TABLE IF EXISTS {}", drops.collect::<String>(), identifier(&copy));
-        if let Some(moved) = triggers(connection, &copy).await.keys().next() {
-            return Err(format!(
-                "pt-online-schema-change has moved the trigger `{moved}` to `{copy}`; if the tool no \
-                 longer runs, move the triggers back, and run: {sql}"
-            ));
-        }
-        if marker.trim_start_matches(NO_GHOST) != first.created {
-            return Err(format!(
-                "pt-online-schema-change is copying it, or was killed; if the tool no longer runs \
-                 on any machine, run: {sql}"
-            ));
-        }
-        remove(connection, &copy, &sql).await?;
-    }
+    clear_gh_ost(connection, table, &marker).await?;
+    clear_pt_osc(connection, table, &marker).await?;
     let _ = fs::remove_file(path);
     Ok(())
+}
+
+/// Removes gh-ost's copy and changelog, if the text of the `marker` proves that they are ours.
+async fn clear_gh_ost(
+    connection: &mut Connection,
+    table: &str,
+    marker: &str,
+) -> Result<(), String> {
+    let ghost = gh_ost::name(table, "gho");
+    let changelog = gh_ost::name(table, "ghc");
+    if connection.catalogue(&changelog, "1").await.is_none() {
+        return Ok(());
+    }
+
+    let sql = format!("DROP TABLE IF EXISTS {}, {}", identifier(&ghost), identifier(&changelog));
+    // A gh-ost that its user has throttled writes no heartbeats.
+    if marker != NO_GHOST {
+        return Err(format!(
+            "gh-ost is paused, or was killed; if it no longer runs on any machine, run: {sql}"
+        ));
+    }
+    remove(connection, &ghost, &sql).await
+}
+
+/// Removes the triggers and the copy of pt-online-schema-change, if the text of the `marker` proves
+/// that they are ours. It then has the time at which the first trigger was created.
+async fn clear_pt_osc(
+    connection: &mut Connection,
+    table: &str,
+    marker: &str,
+) -> Result<(), String> {
+    let mut found = triggers(connection, table).await;
+    found.retain(|name, _| is_of_tool(name));
+    let Some(first) = found.values().next() else { return Ok(()) };
+    let copy = written_table(first).unwrap_or_else(|| format!("_{table}_new"));
+
+    // The triggers go first: while one is left, writes fail without the copy.
+    let mut sql = String::new();
+    for name in found.keys().rev() {
+        sql += &format!("DROP TRIGGER IF EXISTS {}; ", identifier(name));
+    }
+    sql += &format!("DROP TABLE IF EXISTS {}", identifier(&copy));
+
+    if let Some(moved) = triggers(connection, &copy).await.keys().next() {
+        return Err(format!(
+            "pt-online-schema-change has moved the trigger `{moved}` to `{copy}`; if the tool no \
+             longer runs, move the triggers back, and run: {sql}"
+        ));
+    }
+    if marker.trim_start_matches(NO_GHOST) != first.created {
+        return Err(format!(
+            "pt-online-schema-change is copying it, or was killed; if the tool no longer runs \
+             on any machine, run: {sql}"
+        ));
+    }
+    remove(connection, &copy, &sql).await
+}
+
+/// Returns the table to which a trigger of the tool writes: the first in its body that is quoted
+/// and qualified with its database.
+fn written_table(trigger: &Trigger) -> Option<String> {
+    let (_, after_database) = trigger.body.split_once("`.`")?;
+    let (name, _) = after_database.split_once("` ")?;
+    Some(name.replace("``", "`"))
 }
 
 async fn remove(connection: &mut Connection, copy: &str, sql: &str) -> Result<(), String> {

@@ -58,6 +58,7 @@ pub(crate) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     if size.and_then(|row| row.number(0)).is_some_and(|size| size < wrapper.min_size) {
         return Ok(());
     }
+
     // A tool works in the server's zone, in the one that its command sets, or in UTC.
     let is_session_in_utc = connection.is_in_utc();
     let is_in_utc = is_session_in_utc
@@ -65,9 +66,13 @@ pub(crate) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     let server = &connection.server().clone();
     let has_implicit_timestamps = connection.session.overrides_timestamps;
     let copying = Copying { wrapper: &wrapper, table, server, is_in_utc, has_implicit_timestamps };
+
     for statement in &table.statements {
-        let step = connection.steps.by_sql.get_mut(&statement.sql);
-        let Some(step) = step.filter(|step| step.method != Method::Definition) else { continue };
+        let Some(step) = connection.steps.by_sql.get_mut(&statement.sql) else { continue };
+        // A change of only the definition is over at once, so a copy would gain nothing.
+        if step.method == Method::Definition {
+            continue;
+        }
         match copying.hazard(statement, step) {
             None => {
                 let copy = Cost::plain(Some(TableLock::ShareUpdateExclusive), Work::Rewrite, None);
@@ -111,23 +116,30 @@ pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> R
     let program = command.get_program().display().to_string();
     let before = definition(connection, table).await?;
     let triggers = leftovers::triggers(connection, table).await;
+
     gh_ost::remove_dead_socket(&command, connection.database(), table);
     let status = supervise(connection, table, &mut command).await;
     // The command holds the marker's lock too.
     drop(command);
+
+    // A failure of the tool is reported before a failure to clean up after it.
     let cleared = leftovers::clear_table(connection, table).await;
     let status = status.map_err(|error| format!("can't run `{program}`: {error}"))?;
     if !status.success() {
-        let rest: String =
-            cleared.err().map(|problem| format!("; {problem}")).into_iter().collect();
-        return Err(format!("`{program}` failed ({status}); its output is above{rest}"));
+        let mut message = format!("`{program}` failed ({status}); its output is above");
+        if let Err(problem) = cleared {
+            message += &format!("; {problem}");
+        }
+        return Err(message);
     }
     cleared?;
+
     if definition(connection, table).await? == before {
         return Err(format!(
             "`{program}` succeeded, but the table is unchanged; does the command lack `--execute`?"
         ));
     }
+    // gh-ost keeps a trigger under its name with a suffix.
     let kept = leftovers::triggers(connection, table).await;
     match triggers.keys().find(|name| !kept.keys().any(|now| now.starts_with(*name))) {
         Some(name) => Err(format!(
@@ -137,6 +149,7 @@ pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> R
     }
 }
 
+/// Returns the wrapper's command for a statement, with its placeholders filled in.
 fn command(connection: &Connection, statement: &Statement, table: &str) -> Option<Command> {
     let options = &connection.target;
     let (head, _) = split_alter(&statement.sql)?;
@@ -163,6 +176,7 @@ async fn supervise(
     command: &mut Command,
 ) -> std::io::Result<ExitStatus> {
     let (mut marker, lock) = Marker::create(connection, table).await?;
+    // As its standard input, the tool inherits the lock, and holds it even if this process dies.
     let mut tool = command.stdin(lock).spawn()?;
     loop {
         let status = tool.try_wait()?;

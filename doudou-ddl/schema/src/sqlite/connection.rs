@@ -77,6 +77,11 @@ fn model(tables: &[Table]) -> Result<Schema, Error> {
     lower::schema(tables).map_err(Error::Conflicts)
 }
 
+/// Returns the values of a row as texts.
+fn texts(row: &SqliteRow) -> Vec<Option<String>> {
+    (0..row.len()).map(|at| row.try_get_unchecked(at).unwrap_or_default()).collect()
+}
+
 impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
@@ -110,6 +115,7 @@ impl Connection {
         &Sqlite
     }
 
+    /// Runs SQL in a transaction, and returns its rows, or `None` if another connection held the lock.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         let driver = self.driver()?;
         let result = async {
@@ -118,22 +124,20 @@ impl Connection {
             let rows = transaction.fetch_all(AssertSqlSafe(sql)).await?;
             transaction.commit().await.map(|()| rows)
         };
-        let texts = |row: &SqliteRow| {
-            (0..row.len()).map(|at| row.try_get_unchecked(at).unwrap_or_default()).collect()
+        let error = match result.await {
+            Ok(rows) => return Ok(Some(rows.iter().map(texts).collect())),
+            Err(error) => error,
         };
-        match result.await {
-            Ok(rows) => Ok(Some(rows.iter().map(texts).collect())),
-            Err(error) => {
-                let refusal = error.as_database_error();
-                let code = refusal.and_then(|refusal| refusal.code()?.parse::<u32>().ok());
-                if code.is_some_and(|code| code & 0xff == BUSY) {
-                    return Ok(None);
-                }
-                let message = refusal
-                    .map_or_else(|| error.to_string(), |refusal| refusal.message().to_owned());
-                Err(Error::Server { doing: doing.to_owned(), code: None, message })
-            }
+
+        let refusal = error.as_database_error();
+        let code = refusal.and_then(|refusal| refusal.code()?.parse::<u32>().ok());
+        // An extended result code has its primary code in the lowest byte.
+        if code.is_some_and(|code| code & 0xff == BUSY) {
+            return Ok(None);
         }
+        let message =
+            refusal.map_or_else(|| error.to_string(), |refusal| refusal.message().to_owned());
+        Err(Error::Server { doing: doing.to_owned(), code: None, message })
     }
 
     pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
@@ -159,6 +163,8 @@ impl Connection {
         let desired = model(tables)?;
         let (plan, basis) = apply::typed_plan(self.driver()?, &desired, options).await?;
         *self.basis = basis;
+
+        // Until the plan runs, counts and scripts find a renamed table under its former name.
         let former = |table: model::Table| Some((table.name, table.renamed_from?));
         let mut former: BTreeMap<_, _> = desired.tables.into_iter().filter_map(former).collect();
         let renames =
@@ -172,6 +178,8 @@ impl Connection {
         Some(Cost::plain((work != Work::None).then_some(TableLock::Share), work, Some(1)))
     }
 
+    /// Returns the work during which a statement blocks writes, if a table that it reads has more
+    /// than `rows` rows or is locked.
     pub(crate) async fn blocking_work(
         &mut self,
         statement: &Statement,
@@ -181,6 +189,7 @@ impl Connection {
         if work == Work::None {
             return Ok(work);
         }
+
         let table = self.renamed.get(&statement.table).unwrap_or(&statement.table).clone();
         let mut tables = Vec::new();
         // After a rebuild, the foreign keys of the table's children are checked in all their rows.
@@ -191,6 +200,7 @@ impl Connection {
             let children = sqlx::query_scalar::<_, String>(children).bind(&table);
             tables = children.fetch_all(self.driver()?).await.map_err(failure)?;
         }
+
         for table in tables.iter().chain([&table]) {
             let beyond = self.attempt(COUNTING, &row_beyond(&identifier(table), rows)).await?;
             if beyond.is_none_or(|rows| !rows.is_empty()) {
@@ -215,7 +225,9 @@ impl Connection {
             return Err(Error::Unsupported(message.to_owned()));
         }
         let admit = |plan: &Plan| admit(plan, options, apply);
-        Ok(apply::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
+        let (_, report) =
+            apply::execute(self.driver()?, &model(tables)?, options, admit, progress).await??;
+        Ok(report)
     }
 
     pub(crate) async fn describe(

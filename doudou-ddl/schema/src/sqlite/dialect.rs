@@ -59,7 +59,9 @@ impl Dialect for Sqlite {
     /// SQLite casts `'abc'` to 0. A text equals its cast only if all of it is a number. `RAISE` works
     /// only in triggers, so an invalid JSON path carries the error.
     fn strict(&self, sql: &str) -> String {
-        let Some([before, value, ty, after]) = numeric_cast(sql) else { return sql.to_owned() };
+        let Some(NumericCast { before, value, ty, after }) = numeric_cast(sql) else {
+            return sql.to_owned();
+        };
         let value = format!("({})", self.strict(value));
         format!(
             "{before} CAST(CASE WHEN CAST({value} AS NUMERIC) <> {value} AND typeof({value}) = 'text' \
@@ -78,24 +80,29 @@ impl Dialect for Sqlite {
     }
 
     fn create(&self, trigger: &Trigger<'_>) -> String {
-        let key = trigger.key.iter().map(|column| format!("{0} = NEW.{0}", identifier(column)));
-        let key = Some(key.collect::<Vec<_>>().join(" AND ")).filter(|key| !key.is_empty());
-        let row = Row {
-            table: self.table(trigger.table),
-            key: key.unwrap_or_else(|| "rowid = NEW.rowid".to_owned()),
+        let equalities: Vec<_> =
+            trigger.key.iter().map(|column| format!("{0} = NEW.{0}", identifier(column))).collect();
+        let key = if equalities.is_empty() {
+            "rowid = NEW.rowid".to_owned()
+        } else {
+            equalities.join(" AND ")
         };
+        let row = Row { table: self.table(trigger.table), key };
+
         let own = identifier(trigger.column);
         let parts = match trigger.source {
             ValueOrigin::Twin(twin) => row.twin_parts(&own, &identifier(twin)),
             ValueOrigin::Fill(filling) => row.fill_parts(&own, filling),
         };
-        let create = parts.into_iter().zip(PARTS).map(|([event, body], part)| {
-            format!(
-                "; CREATE TRIGGER {}_{part} AFTER {event} ON {} BEGIN {body} END",
+
+        let mut sql = self.remove(&trigger.name, trigger.table);
+        for (Part { event, body }, suffix) in parts.into_iter().zip(PARTS) {
+            sql += &format!(
+                "; CREATE TRIGGER {}_{suffix} AFTER {event} ON {} BEGIN {body} END",
                 trigger.name, row.table
-            )
-        });
-        self.remove(&trigger.name, trigger.table) + &create.collect::<String>()
+            );
+        }
+        sql
     }
 
     /// Only a twin has three parts, and only its part `update` names a column.
@@ -137,9 +144,19 @@ impl Dialect for Sqlite {
     }
 }
 
-/// Splits SQL at its first cast to a number: the text before `CAST`, the value, `AS` with the type,
-/// and the rest.
-fn numeric_cast(sql: &str) -> Option<[&str; 4]> {
+/// SQL that is split at a cast to a number.
+struct NumericCast<'a> {
+    /// The text before `CAST`.
+    before: &'a str,
+    value: &'a str,
+    /// `AS` and the type.
+    ty: &'a str,
+    /// The rest, from the cast's closing parenthesis.
+    after: &'a str,
+}
+
+/// Splits SQL at its first cast to a number.
+fn numeric_cast(sql: &str) -> Option<NumericCast<'_>> {
     let tokens = code(sql);
     let start = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
     let is_cast = |at: &usize| is(tokens.get(*at), &["CAST"]) && is(tokens.get(at + 1), &["("]);
@@ -148,13 +165,20 @@ fn numeric_cast(sql: &str) -> Option<[&str; 4]> {
         let keyword = start(inner.iter().rfind(|token| is(Some(token), &["AS"]))?);
         let end = start(tokens.get(at + 2 + inner.len())?);
         let ty = sql.get(keyword..end)?;
-        let is_number =
-            !["char", "clob", "text", "blob"].iter().any(|word| ty.to_lowercase().contains(word));
-        is_number
-            .then(|| [&sql[..start(tokens[at])], &sql[start(inner[0])..keyword], ty, &sql[end..]])
+        // SQLite takes any type without one of these words for a number.
+        if ["char", "clob", "text", "blob"].iter().any(|word| ty.to_lowercase().contains(word)) {
+            return None;
+        }
+        Some(NumericCast {
+            before: &sql[..start(tokens[at])],
+            value: &sql[start(inner[0])..keyword],
+            ty,
+            after: &sql[end..],
+        })
     })
 }
 
+/// Returns the condition that an update changes the quoted column.
 fn changes(column: &str) -> String {
     Sqlite.differs(&format!("NEW.{column}"), &format!("OLD.{column}"))
 }
@@ -164,7 +188,25 @@ fn disagrees(formula: &Formula) -> String {
     Sqlite.differs(&identifier(&formula.column), &formula.enclosed())
 }
 
-/// The row for which a trigger runs. Each part of a trigger is an event and a body.
+/// Returns the condition that another trigger has yet to give an input of a `fill` its value.
+/// `row` precedes each column: it is `OLD.`, or empty for the stored row.
+fn lacks_input(filling: &Filling, row: &str) -> String {
+    let cell = |column: &String| format!("{row}{}", identifier(column));
+    let unfilled = filling.awaited.iter().map(|column| format!("{} IS NULL", cell(column)));
+    let uncopied = filling
+        .twins
+        .iter()
+        .map(|[new, old]| format!("{} IS NULL AND {} NOT NULL", cell(new), cell(old)));
+    any(unfilled.chain(uncopied))
+}
+
+/// One of SQLite's triggers, of which several make up one of ours. Their order is that of [`PARTS`].
+struct Part {
+    event: String,
+    body: String,
+}
+
+/// The row for which a trigger runs.
 struct Row {
     table: String,
     /// The condition that finds it.
@@ -178,74 +220,95 @@ impl Row {
 
     /// Returns the statements that set columns, or fail if a required one would be `NULL`.
     fn compute(&self, formulas: &[Formula], condition: &str) -> String {
-        let Self { table, key } = self;
-        let guards = |value: fn(&Formula) -> String| {
-            formulas.iter().filter(|formula| formula.is_required).map(|formula| {
-                format!(
-                    " SELECT RAISE(ABORT, {}) FROM {table} WHERE {key} AND {condition} AND {} IS NULL; ",
-                    string(&formula.null_error()),
-                    value(formula)
-                )
-            }).collect::<String>()
-        };
-        let set = formulas
+        let set: Vec<_> = formulas
             .iter()
-            .map(|formula| format!("{} = {}", identifier(&formula.column), formula.enclosed()));
-        let update = self.update(&set.collect::<Vec<_>>().join(", "), condition);
+            .map(|formula| format!("{} = {}", identifier(&formula.column), formula.enclosed()))
+            .collect();
+        let check_values = self.reject_null(formulas, condition, Formula::enclosed);
+        let update = self.update(&set.join(", "), condition);
         // The `OR IGNORE` of a statement applies to its triggers, so the update may be skipped.
-        [guards(Formula::enclosed), update, guards(|formula| identifier(&formula.column))].concat()
+        let check_columns =
+            self.reject_null(formulas, condition, |formula| identifier(&formula.column));
+        [check_values, update, check_columns].concat()
     }
 
-    fn twin_parts(&self, own: &str, twin: &str) -> Vec<[String; 2]> {
+    /// Returns the statements that fail if the `value` of a required column's formula is `NULL`.
+    fn reject_null(
+        &self,
+        formulas: &[Formula],
+        condition: &str,
+        value: fn(&Formula) -> String,
+    ) -> String {
+        let Self { table, key } = self;
+        let mut sql = String::new();
+        for formula in formulas.iter().filter(|formula| formula.is_required) {
+            sql += &format!(
+                " SELECT RAISE(ABORT, {}) FROM {table} WHERE {key} AND {condition} AND {} IS NULL; ",
+                string(&formula.null_error()),
+                value(formula)
+            );
+        }
+        sql
+    }
+
+    /// Returns the parts that keep two quoted columns equal.
+    fn twin_parts(&self, own: &str, twin: &str) -> Vec<Part> {
         let differ = Sqlite.differs(own, twin);
         let copy = |from: &str, to: &str| {
             let condition = format!("{} AND {differ}", changes(from));
-            [format!("UPDATE OF {from}"), self.update(&format!("{to} = {from}"), &condition)]
+            let body = self.update(&format!("{to} = {from}"), &condition);
+            Part { event: format!("UPDATE OF {from}"), body }
         };
         let both = format!("{own} = coalesce({own}, {twin}), {twin} = coalesce({own}, {twin})");
-        vec![["INSERT".to_owned(), self.update(&both, &differ)], copy(twin, own), copy(own, twin)]
+        let insert = Part { event: "INSERT".to_owned(), body: self.update(&both, &differ) };
+        vec![insert, copy(twin, own), copy(own, twin)]
     }
 
+    /// Returns the parts that compute the quoted column `own` from its `fill`, and the removed
+    /// columns from their `down`.
+    ///
     /// Triggers run in no defined order, so this one waits for the inputs that others give their
     /// values. Their update starts it again.
-    fn fill_parts(&self, own: &str, filling: &Filling) -> Vec<[String; 2]> {
-        let Filling { value, removed, awaited, twins, down, .. } = filling;
-        let waits = |row: &str| {
-            let cell = |column: &String| format!("{row}{}", identifier(column));
-            let unfilled = awaited.iter().map(|column| format!("{} IS NULL", cell(column)));
-            any(unfilled.chain(
-                twins
-                    .iter()
-                    .map(|[new, old]| format!("{} IS NULL AND {} NOT NULL", cell(new), cell(old))),
-            ))
-        };
-        let is_ready = format!("NOT {}", waits(""));
+    fn fill_parts(&self, own: &str, filling: &Filling) -> Vec<Part> {
+        let Filling { value, removed, down, .. } = filling;
+        let is_ready = format!("NOT {}", lacks_input(filling, ""));
         let mut is_missing = format!("{own} IS NULL");
+        // An old version has changed an input, and has left this column as it was.
         let mut is_outdated = format!(
             "{} AND NOT {}",
             any(removed.iter().map(|column| changes(&identifier(column)))),
             changes(own)
         );
+
         let mut insert = String::new();
         let mut update = String::new();
         if !down.is_empty() {
             // Neither direction runs if the row agrees already, so the two don't undo each other.
             let old_disagrees = any(down.iter().map(disagrees));
             is_outdated += &format!(" AND {old_disagrees}");
-            is_missing.extend((!value.is_required).then(|| format!(" AND {old_disagrees}")));
+            if !value.is_required {
+                is_missing += &format!(" AND {old_disagrees}");
+            }
             let required = down.iter().filter(|old| old.is_required);
             let lacks_old =
                 any(required.map(|old| format!("NEW.{} IS NULL", identifier(&old.column))));
             insert = self.compute(down, &format!("(NEW.{own} NOT NULL OR {lacks_old})"));
             update = self.compute(down, &format!("{} AND {}", changes(own), disagrees(value)));
         }
-        let is_due = if value.is_required { "TRUE".to_owned() } else { waits("OLD.") };
+
+        // `NULL` is a valid value of an optional column. So an update fills that only if the row was
+        // still waiting for an input.
+        let is_due =
+            if value.is_required { "TRUE".to_owned() } else { lacks_input(filling, "OLD.") };
         let value = std::slice::from_ref(value);
         insert += &self.compute(value, &format!("{is_missing} AND {is_ready}"));
         update += &self.compute(
             value,
             &format!("({is_missing} AND {is_due} OR {is_outdated}) AND {is_ready}"),
         );
-        vec![["INSERT".to_owned(), insert], ["UPDATE".to_owned(), update]]
+        vec![
+            Part { event: "INSERT".to_owned(), body: insert },
+            Part { event: "UPDATE".to_owned(), body: update },
+        ]
     }
 }

@@ -133,9 +133,10 @@ pub(super) async fn typed_plan(
     options: &Options,
 ) -> Result<(Plan, Basis), Error> {
     let mut basis = Basis { catalog: inspect::read(connection).await?, losses: Vec::new() };
-    let renames = !renames::pair(desired, &basis.catalog)?.steps.is_empty();
-    let mut transaction =
-        connection.begin_with(if renames { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
+    // Planning tries the renames, so it then needs the write lock.
+    let has_renames = !renames::pair(desired, &basis.catalog)?.steps.is_empty();
+    let begin = if has_renames { "BEGIN IMMEDIATE" } else { "BEGIN" };
+    let mut transaction = connection.begin_with(begin).await?;
     let (plan, _) = rename_and_plan(&mut transaction, desired, options, &mut basis.losses).await?;
     transaction.rollback().await?;
     Ok((plan, basis))
@@ -163,7 +164,8 @@ pub async fn apply(
             !plan.is_empty() && confirmed.is_some_and(|confirmed| *confirmed != plan.render());
         if is_outdated { Err(Error::Outdated) } else { Ok(()) }
     };
-    Ok(execute(connection, desired, options, admit, &mut ()).await??.0.render())
+    let (plan, _) = execute(connection, desired, options, admit, &mut ()).await??;
+    Ok(plan.render())
 }
 
 /// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
@@ -177,6 +179,8 @@ pub(super) async fn execute<E>(
 ) -> Result<Result<(Plan, Report), E>, Error> {
     // With foreign keys on, dropping the old copy of a table would run `ON DELETE` actions.
     connection.execute("PRAGMA foreign_keys = OFF").await?;
+
+    // The block catches each early return, so that the settings are always restored.
     let result = async {
         let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
         let (plan, renames) =
@@ -184,6 +188,7 @@ pub(super) async fn execute<E>(
         if let Err(refusal) = admit(&plan) {
             return Ok(Err(refusal));
         }
+
         progress.admitted(&plan);
         let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
         if report.interrupted {
@@ -195,6 +200,8 @@ pub(super) async fn execute<E>(
         Ok(Ok((plan, report)))
     }
     .await;
+
+    // A rebuild that fails midway may have left `legacy_alter_table` on.
     connection.execute("PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF").await?;
     result
 }
@@ -207,6 +214,8 @@ pub(super) async fn rehearse(connection: &mut SqliteConnection, plan: &Plan) -> 
         // An object that needs another program's module or function can't be checked in a run either.
         let _ = copy.execute(AssertSqlSafe(sql)).await;
     }
+
+    // As in a run, the renames come before the baseline of the checks is read.
     let mut rest = &plan.statements[..];
     while let [first, others @ ..] = rest
         && matches!(first.changes[0].edit, Edit::Rename { .. })
@@ -237,27 +246,19 @@ async fn rename_and_plan(
         statements.push(rename);
         catalog = inspect::read(connection).await?;
     }
+
     let plan = diff::diff(desired, &paired, &catalog, options)?;
     for mut statement in plan.statements {
-        for change in &mut statement.changes {
-            let Some(stake) = &mut change.at_stake else { continue };
-            if options.skips_drop_counts && change.allow == Some(Allow::Drop) {
-                continue;
-            }
-            let count = sqlx::query(AssertSqlSafe(stake.query.clone())).persistent(false);
-            let row = count.fetch_one(&mut *connection).await;
-            let row = row.map_err(|error| rejected(&statement.table, error))?;
-            stake.rows = Some(row.try_get(0)?);
-            stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
-            losses
-                .extend(change.limited_loss().map(|loss| (statement.table.clone(), loss.clone())));
-        }
-        // A redefined column is listed once, plus once for each check that found rows.
+        count_rows(connection, &mut statement, options, losses).await?;
+        // The guards that found no rows are left out. So a redefined column is listed once, plus
+        // once for each check that found rows.
         statement.changes.retain(|change| {
-            (change.sign(), change.risk) != (Sign::Change, Risk::MayFail) || change.is_refused(&[])
+            let is_guard = change.sign() == Sign::Change && change.risk == Risk::MayFail;
+            !is_guard || change.is_refused(&[])
         });
         statements.push(statement);
     }
+
     let mut plan = Plan { statements, ..plan };
     let mut conflicts = Vec::new();
     paired.tables.report_swaps(&mut plan, &mut conflicts);
@@ -265,7 +266,37 @@ async fn rename_and_plan(
     Ok((plan, renames))
 }
 
-/// Runs the statements after the `renames`, and fails if they break a view, a trigger or a foreign key.
+/// Counts the rows at stake in each change of a statement, and adds the counts that a script must
+/// check to `losses`.
+async fn count_rows(
+    connection: &mut SqliteConnection,
+    statement: &mut Statement,
+    options: &Options,
+    losses: &mut Vec<(String, AtStake)>,
+) -> Result<(), Error> {
+    for change in &mut statement.changes {
+        let Some(stake) = &mut change.at_stake else { continue };
+        if options.skips_drop_counts && change.allow == Some(Allow::Drop) {
+            continue;
+        }
+
+        let count = sqlx::query(AssertSqlSafe(stake.query.clone())).persistent(false);
+        let row = count.fetch_one(&mut *connection).await;
+        let row = row.map_err(|error| rejected(&statement.table, error))?;
+        stake.rows = Some(row.try_get(0)?);
+        // The query has a second column only if an example was asked for.
+        stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
+
+        if let Some(loss) = change.limited_loss() {
+            losses.push((statement.table.clone(), loss.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Runs the statements, and fails if they break a view, a trigger or a foreign key.
+///
+/// `renames` has the durations of the first statements, which have run already and are only reported.
 async fn run_checked(
     connection: &mut SqliteConnection,
     statements: &[Statement],
@@ -275,9 +306,11 @@ async fn run_checked(
     let rest = &statements[renames.len()..];
     let baseline =
         if rest.is_empty() { None } else { Some(Baseline::read(connection, rest).await?) };
+
     let mut report = Report::default();
     for (number, statement) in statements.iter().enumerate() {
         if progress.interrupted() {
+            // The caller rolls back, so the statements that have run count as not tried too.
             let not_tried = statements.iter().map(Statement::render).collect();
             return Ok(Report { interrupted: true, not_tried, ..Report::default() });
         }

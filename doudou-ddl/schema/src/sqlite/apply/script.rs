@@ -30,6 +30,20 @@ pub(crate) struct Basis {
     pub(super) losses: Vec<(String, AtStake)>,
 }
 
+/// Writes the checks of a script, and counts them.
+#[derive(Default)]
+struct Checks {
+    count: usize,
+}
+
+impl Checks {
+    /// Returns the statement that stores the result of `query` in a column of `doudou_guard`.
+    fn add(&mut self, column: &str, query: &str) -> String {
+        self.count += 1;
+        format!("INSERT INTO doudou_guard ({column}) {query};\n")
+    }
+}
+
 /// See [`crate::Connection::script`]. `renamed` has the present name of each renamed table.
 pub(crate) fn write(
     plan: &Plan,
@@ -38,32 +52,34 @@ pub(crate) fn write(
     wait: Duration,
     show: &dyn Fn(&Statement, &str) -> String,
 ) -> String {
-    let mut checks = 0;
-    let mut check = |column: &str, query: &str| {
-        checks += 1;
-        format!("INSERT INTO doudou_guard ({column}) {query};\n")
-    };
+    let mut checks = Checks::default();
+    // The checks of the definitions come first, because a rename changes their text.
     let mut head = String::new();
     let mut body = String::new();
     for statement @ Statement { table, sql, .. } in &plan.statements {
-        let present = renamed.get(table).unwrap_or(table).to_ascii_lowercase();
-        let rebuilt = basis.catalog.get(&present).filter(|_| statement.effect() == Effect::Rebuild);
-        let is_lossy = matches!(statement.effect(), Effect::Rebuild | Effect::Drop);
-        for (_, AtStake { query, rows, .. }) in
-            basis.losses.iter().filter(|loss| is_lossy && loss.0 == *table)
-        {
-            body += &check("is_counted", &format!("SELECT ({query}) <= {}", rows.unwrap_or(0)));
+        if matches!(statement.effect(), Effect::Rebuild | Effect::Drop) {
+            for (_, stake) in basis.losses.iter().filter(|(name, _)| name == table) {
+                let query = format!("SELECT ({}) <= {}", stake.query, stake.rows.unwrap_or(0));
+                body += &checks.add("is_counted", &query);
+            }
         }
-        let Some(actual) = rebuilt else {
+
+        let present_name = renamed.get(table).unwrap_or(table).to_ascii_lowercase();
+        if statement.effect() == Effect::Rebuild
+            && let Some(actual) = basis.catalog.get(&present_name)
+        {
+            head += &checks.add("is_unchanged", &is_unchanged(actual));
+            // The two counts add up to 0 only if the rebuild has copied all rows.
+            let rows = format!("count(*) FROM {}", identifier(table));
+            body += &checks.add("row_balance", &format!("SELECT {rows}"));
             body += &show(statement, sql);
-            continue;
-        };
-        head += &check("is_unchanged", &is_unchanged(actual));
-        let rows = format!("count(*) FROM {}", identifier(table));
-        body += &check("row_balance", &format!("SELECT {rows}"));
-        body += &show(statement, sql);
-        body += &check("row_balance", &format!("SELECT -{rows}"));
+            body += &checks.add("row_balance", &format!("SELECT -{rows}"));
+        } else {
+            body += &show(statement, sql);
+        }
     }
+
+    let checks = checks.count;
     if checks > 0 {
         body = format!(
             "{CREATE_GUARD}{head}{body}\nINSERT OR ROLLBACK INTO doudou_guard (is_complete)\n  \

@@ -16,8 +16,11 @@ pub(super) struct Baseline {
     /// names it, and `None` if the parent or its primary key is missing.
     targets: BTreeMap<(String, String, String), Option<String>>,
     /// For each table with foreign keys: its orphans by parent, or the error of a malformed key.
-    orphans: BTreeMap<String, Result<Vec<(String, u64)>, String>>,
+    orphans: BTreeMap<String, Result<Orphans, String>>,
 }
+
+/// The number of a table's rows that refer to no row, with the lower-case name of each parent.
+type Orphans = Vec<(String, u64)>;
 
 impl Baseline {
     /// Reads the faults. Orphans are counted only where the statements replace rows.
@@ -32,6 +35,7 @@ impl Baseline {
                     WHERE child.type = 'table'";
         let keys: Vec<(String, String, String, Option<String>)> =
             sqlx::query_as(keys).persistent(false).fetch_all(&mut *connection).await?;
+
         let replaced: BTreeSet<_> = statements
             .iter()
             .filter(|statement| statement.effect() != Effect::Alter)
@@ -42,26 +46,21 @@ impl Baseline {
             .filter(|(table, _, parent, _)| replaced.contains(table) || replaced.contains(parent))
             .map(|(table, ..)| table.clone())
             .collect();
+
         let mut targets = BTreeMap::new();
         let mut orphans = BTreeMap::new();
         for (table, column, parent, target) in keys {
             if !orphans.contains_key(&table) {
-                let count =
-                    "SELECT lower(parent), count(*) FROM pragma_foreign_key_check(?) GROUP BY 1";
-                let count = if counted.contains(&table) {
-                    sqlx::query_as(count).bind(&table).fetch_all(&mut *connection).await
+                let found = if counted.contains(&table) {
+                    count_orphans(connection, &table).await
                 } else {
-                    // Compiling the check finds a malformed key, and reads no row.
-                    let check = format!("EXPLAIN PRAGMA foreign_key_check({})", identifier(&table));
-                    connection
-                        .execute(sqlx::raw_sql(AssertSqlSafe(check)))
-                        .await
-                        .map(|_| Vec::new())
+                    compile_key_check(connection, &table).await.map(|()| Vec::new())
                 };
-                orphans.insert(table.clone(), message(count)?);
+                orphans.insert(table.clone(), message(found)?);
             }
             targets.insert((table, column, parent), target);
         }
+
         // SQLite checks all views and triggers in any rename.
         connection.execute("SAVEPOINT probe; CREATE TABLE doudou_probe (a)").await?;
         let renamed = connection.execute("ALTER TABLE doudou_probe RENAME TO doudou_probed").await;
@@ -81,10 +80,12 @@ impl Baseline {
             let message = format!("the change would cause an {error}; change or drop that first");
             return Err(conflict(&tables.join("`, `"), message));
         }
+
         for (key, target) in &after.targets {
             let (table, column, parent) = key;
             let is_lost = match (self.targets.get(key), target) {
                 (Some(Some(_)), None) => true,
+                // A key that names no column refers to the primary key, which may be another now.
                 (Some(Some(old)), Some(new)) => old != new && !old.is_empty() && !new.is_empty(),
                 _ => false,
             };
@@ -95,31 +96,49 @@ impl Baseline {
                 return Err(conflict(table, message));
             }
         }
+
         for (table, orphans) in after.orphans {
             let before = self.orphans.get(&table).cloned().unwrap_or(Ok(Vec::new()));
-            let problem = match (before, orphans) {
-                (Err(_), Err(_)) => None,
-                (Ok(_), Err(error)) => Some(format!(
-                    "the change would cause a {error}; the referenced columns must stay unique"
-                )),
-                (before, Ok(orphans)) => {
-                    let before = before.unwrap_or_default();
-                    let is_new = |new: &(String, u64)| {
-                        !before.iter().any(|old| old.0 == new.0 && old.1 >= new.1)
-                    };
-                    orphans.into_iter().find(is_new).map(|(parent, rows)| {
-                        format!(
-                            "rows that would refer to no row of `{parent}`: {rows}; fix them first"
-                        )
-                    })
-                }
-            };
-            if let Some(message) = problem {
+            if let Some(message) = new_key_fault(before, orphans) {
                 return Err(conflict(&table, message));
             }
         }
         Ok(())
     }
+}
+
+async fn count_orphans(connection: &mut SqliteConnection, table: &str) -> sqlx::Result<Orphans> {
+    let query = "SELECT lower(parent), count(*) FROM pragma_foreign_key_check(?) GROUP BY 1";
+    sqlx::query_as(query).bind(table).fetch_all(connection).await
+}
+
+/// Fails if a foreign key of the table is malformed. Compiling the check finds that, and reads no row.
+async fn compile_key_check(connection: &mut SqliteConnection, table: &str) -> sqlx::Result<()> {
+    let check = format!("EXPLAIN PRAGMA foreign_key_check({})", identifier(table));
+    connection.execute(sqlx::raw_sql(AssertSqlSafe(check))).await?;
+    Ok(())
+}
+
+/// Returns a message if a run has made a table's foreign key malformed, or has added orphans.
+fn new_key_fault(
+    before: Result<Orphans, String>,
+    after: Result<Orphans, String>,
+) -> Option<String> {
+    let after = match after {
+        Ok(orphans) => orphans,
+        Err(_) if before.is_err() => return None,
+        Err(error) => {
+            return Some(format!(
+                "the change would cause a {error}; the referenced columns must stay unique"
+            ));
+        }
+    };
+
+    let before = before.unwrap_or_default();
+    let (parent, rows) = after.into_iter().find(|(parent, rows)| {
+        !before.iter().any(|(old_parent, old_rows)| old_parent == parent && old_rows >= rows)
+    })?;
+    Some(format!("rows that would refer to no row of `{parent}`: {rows}; fix them first"))
 }
 
 /// Separates SQLite's complaint about the schema from other failures.

@@ -23,6 +23,8 @@ pub(super) struct Described {
 const VIRTUAL: u8 = 2;
 const STORED: u8 = 3;
 
+/// Describes the columns of a table or a view. SQLite doesn't enforce declared types, so this scans
+/// the rows for the storage classes of each column.
 pub(super) async fn read(
     connection: &mut SqliteConnection,
     actual: &Actual,
@@ -31,8 +33,11 @@ pub(super) async fn read(
                  FROM pragma_table_xinfo(?) ORDER BY cid";
     let rows: Vec<(String, String, bool, Option<String>, u32, u8)> =
         sqlx::query_as(query).bind(&actual.name).fetch_all(&mut *connection).await?;
-    let classes = |name| format!("group_concat(DISTINCT typeof({}))", identifier(name));
-    let classes: Vec<_> = rows.iter().map(|row| classes(&row.0)).collect();
+
+    let classes: Vec<_> = rows
+        .iter()
+        .map(|(name, ..)| format!("group_concat(DISTINCT typeof({}))", identifier(name)))
+        .collect();
     // A view may have endless rows.
     let limit = if actual.kind == "view" { " LIMIT 10000" } else { "" };
     let scan = format!(
@@ -47,35 +52,45 @@ pub(super) async fn read(
     for (row, clause) in rows.into_iter().zip(clauses) {
         let (name, declared, not_null, default, key_position, hidden) = row;
         let stored = scan.try_get::<Option<&str>, _>(columns.len())?.unwrap_or_default();
-        let blobs = stored.contains("blob");
-        let texts = stored.contains("text");
-        let numbers = has_any(stored, &["integer", "real"]);
+        let has_blobs = stored.contains("blob");
+        let has_texts = stored.contains("text");
+        let has_numbers = has_any(stored, &["integer", "real"]);
+
+        // A mixed column is read as one type. Its other values then compare as different, except
+        // for numbers in a column whose affinity converts the bound text back.
         let has_affinity = !["", "any", "blob"].contains(&&*declared);
-        let comparable = !(texts && (blobs || numbers && !has_affinity));
-        if blobs && numbers || key_position > 0 && (!comparable || stored.contains("null")) {
+        let comparable = !(has_texts && (has_blobs || (has_numbers && !has_affinity)));
+        let is_unusable_key = key_position > 0 && (!comparable || stored.contains("null"));
+        if (has_blobs && has_numbers) || is_unusable_key {
             let message = format!("no type fits all values of `{name}`: {stored}");
             return Err(conflict(&actual.name, message));
         }
-        // A text default, such as `''` or `'f'`, is stored as text in a column of any type.
-        let quoted = default.as_deref().and_then(|sql| sql.strip_prefix('\'')?.strip_suffix('\''));
-        let will_hold_text = quoted.is_some_and(|text| text.parse::<f64>().is_err())
-            || default.as_deref().is_some_and(|sql| sql.to_lowercase().starts_with("current_"));
-        let ty = match infer(&declared, stored) {
-            ty if will_hold_text && storage(&ty) != "BLOB" => ColumnType::Text(Size::Long),
-            ty => ty,
+
+        let mut ty = infer(&declared, stored);
+        if default.as_deref().is_some_and(is_text_default) && storage(&ty) != "BLOB" {
+            ty = ColumnType::Text(Size::Long);
+        }
+        let generated = if hidden >= VIRTUAL {
+            Some(Generated { expression: expression::generated(&clause), stored: hidden == STORED })
+        } else {
+            None
         };
         let column = Column {
             nullable: !not_null && key_position == 0,
             default: default.and_then(|sql| default_of(&sql, &ty)),
-            generated: (hidden >= VIRTUAL).then(|| Generated {
-                expression: expression::generated(&clause),
-                stored: hidden == STORED,
-            }),
+            generated,
             ..Column::new(name, ty)
         };
         columns.push(Described { column, key_position, comparable });
     }
     Ok(columns)
+}
+
+/// Whether a default, such as `''` or `'f'`, is stored as text in a column of any type.
+fn is_text_default(sql: &str) -> bool {
+    let quoted = sql.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+    quoted.is_some_and(|text| text.parse::<f64>().is_err())
+        || sql.to_lowercase().starts_with("current_")
 }
 
 fn has_any(text: &str, words: &[&str]) -> bool {

@@ -33,30 +33,27 @@ pub async fn describe(
     let former = declared.iter().filter_map(|table| table.renamed_from.as_ref());
     let former: BTreeSet<_> = former.map(|name| name.to_ascii_lowercase()).collect();
     let is_wanted = |name: &str| name.starts_with(prefix) || struct_of(name).is_some();
+    // A table that is about to be renamed is still under its former name.
     let is_read = |name: &str| is_wanted(name) || former.contains(&name.to_ascii_lowercase());
     let Found { mut schema, mut omitted, foreign } = super::read(connection, &is_read).await?;
     omitted.retain(|kept| is_wanted(&kept.table));
+
     let mut described = Described { omitted, ..Described::default() };
     let server = &server();
+    // This is kept by position, because the renames change the names.
     let foreign: Vec<_> = schema.tables.iter().map(|table| foreign.contains(&table.name)).collect();
     let lowered: Vec<_> = declared.iter().map(lower::lenient).collect();
     let comparable = |table: &Table| own::as_created(table).unwrap_or_else(|| table.clone());
     renames::apply(&mut schema.tables, &lowered, [Case::AsciiInsensitive; 2], comparable);
+
     let tables = schema.tables.iter().zip(foreign);
     for (actual, is_foreign) in tables.filter(|(table, _)| is_wanted(&table.name)) {
         let mut table = fresh::table(actual, server, mapping);
+        // The members of a set aren't recorded, so they can't be compared.
         let actual = &without_set_members(actual);
         if let Some(declared) = struct_of(&actual.name) {
             let completed = &lower::lenient(declared);
-            let created = if is_foreign { None } else { own::as_created(completed) };
-            let (meant, actual) = &match created {
-                Some(mut created) => {
-                    let mut actual = actual.clone();
-                    search::align(completed, &mut created, &mut actual);
-                    (created, actual)
-                }
-                None => loosely(completed, actual),
-            };
+            let (meant, actual) = &comparable_forms(completed, actual, is_foreign);
             table = Comparison { declared, completed, meant, actual, server }.respell(&table);
         }
         if is_foreign {
@@ -66,9 +63,21 @@ pub async fn describe(
         }
         described.tables.push(table);
     }
+
     share_enums(&mut described.tables, declared);
     remove_unfit_keys(&mut described);
     Ok(described)
+}
+
+/// Returns the table that a struct means and the existing one, in forms that are equal wherever they
+/// mean the same. `is_foreign` says that another tool made the existing table.
+fn comparable_forms(declared: &Table, actual: &Table, is_foreign: bool) -> (Table, Table) {
+    if !is_foreign && let Some(mut created) = own::as_created(declared) {
+        let mut actual = actual.clone();
+        search::align(declared, &mut created, &mut actual);
+        return (created, actual);
+    }
+    loosely(declared, actual)
 }
 
 /// Describes the views whose names begin with `prefix`, with types that fit their rows.
@@ -94,8 +103,9 @@ pub(crate) async fn views(
     Ok(described)
 }
 
-/// Removes the foreign keys of other tools between an inferred type and another one that a struct
-/// has chosen. Their tables still enforce them.
+/// Removes a foreign key from the description of another tool's table if its two sides have
+/// different types, as when one is inferred and a struct has chosen the other. The table still
+/// enforces the key.
 fn remove_unfit_keys(Described { tables, approximate, .. }: &mut Described) {
     let mut types = HashMap::new();
     for table in tables.iter() {
@@ -156,6 +166,7 @@ fn loosely(declared: &Table, actual: &Table) -> (Table, Table) {
     }));
     let key = |index: &Index| Index::new("PRIMARY", index.kind, index.columns());
     meant.primary_key = declared.primary_key.as_ref().map(key);
+
     // Keys are paired by their columns, since this crate would give them its own names.
     let mut actual = actual.clone();
     for index in &declared.indexes {

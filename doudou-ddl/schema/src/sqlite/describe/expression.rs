@@ -18,10 +18,13 @@ pub(super) fn generated(clause: &[&str]) -> String {
 fn rewrite(tokens: &mut std::slice::Iter<'_, &str>) -> String {
     // Operands and symbols, each with its leading space. A call is one operand.
     let mut terms: Vec<String> = Vec::new();
-    let mut end = None;
+    let mut previous_end = None;
     while let Some(&token) = tokens.next() {
+        // Tokens are slices of one text, so their addresses show whether they were adjacent.
         let range = token.as_bytes().as_ptr_range();
-        let space = if end.replace(range.end) == Some(range.start) { "" } else { " " };
+        let space = if previous_end == Some(range.start) { "" } else { " " };
+        previous_end = Some(range.end);
+
         let text = match token.get(..1) {
             Some(")") => break,
             Some("(") => format!("({})", rewrite(tokens)),
@@ -36,6 +39,7 @@ fn rewrite(tokens: &mut std::slice::Iter<'_, &str>) -> String {
             _ => terms.push(format!("{space}{text}")),
         }
     }
+
     // `||` binds most tightly in SQLite, and means OR in MySQL.
     while let Some(at) =
         terms.windows(4).position(|window| window[1].trim() == "|" && window[2] == "|")

@@ -11,51 +11,40 @@ use crate::mysql::model::{Action, ColumnType, ForeignKey, Index, IndexKind, Sche
 const NAME_LENGTH: usize = 64;
 pub(super) const INDEX_LENGTH: u32 = 765;
 
+/// One part of an existing index.
+struct PartRow {
+    index: String,
+    is_unique: bool,
+    /// The source of the index: `c` for `CREATE INDEX`, `u` for `UNIQUE`, `pk` for the primary key.
+    origin: String,
+    /// `None` for an expression.
+    column: Option<String>,
+    is_descending: bool,
+}
+
 /// Assembles a table with its primary key and its indexes.
 pub(super) async fn table(
     connection: &mut SqliteConnection,
     name: &str,
     described: Vec<Described>,
 ) -> sqlx::Result<Table> {
-    let query = "SELECT list.name, list.\"unique\", list.origin, part.name, part.\"desc\" \
-                 FROM pragma_index_list(?) list, pragma_index_xinfo(list.name) part \
-                 WHERE NOT list.partial AND part.\"key\" ORDER BY list.seq DESC, part.seqno";
-    let parts: Vec<(String, bool, String, Option<String>, bool)> =
-        sqlx::query_as(query).bind(name).fetch_all(connection).await?;
+    let rows = read_parts(connection, name).await?;
     let mut table = Table { name: name.to_owned(), ..Table::default() };
-    for parts in parts.chunk_by(|one, other| one.0 == other.0).filter(|parts| parts[0].2 != "pk") {
-        let usable = |name: &&str| {
-            described.iter().any(|described| described.comparable && described.column.name == *name)
-        };
-        let columns: Option<Vec<&str>> =
-            parts.iter().map(|part| part.3.as_deref().filter(usable)).collect();
-        let (Some(columns), (own, unique, origin, ..)) = (columns, &parts[0]) else { continue };
-        // The index of a `UNIQUE` constraint has only an internal name.
-        let mut own = if origin == "u" { columns.join("_") } else { own.clone() };
-        if own.len() > NAME_LENGTH || table.index(&own).is_some() {
-            own = format!("{own:.50}_{}", table.indexes.len());
+    for parts in rows.chunk_by(|one, other| one.index == other.index) {
+        if parts[0].origin != "pk" {
+            add_index(&mut table, parts, &described);
         }
-        let kind = if *unique { IndexKind::Unique } else { IndexKind::Plain };
-        let mut index = Index::new(own, kind, columns);
-        index.parts.iter_mut().zip(parts).for_each(|(part, row)| part.descending = row.4);
-        table.indexes.push(index);
     }
+    table.primary_key = primary_key(&described);
 
-    let mut key: Vec<_> = described.iter().filter(|described| described.key_position > 0).collect();
-    key.sort_by_key(|described| described.key_position);
-    let key = Index::new(
-        "PRIMARY",
-        IndexKind::Primary,
-        key.iter().map(|described| &*described.column.name),
-    );
-    table.primary_key = Some(key).filter(|key| !key.parts.is_empty());
     // Only an alias of the rowid is a primary key without an index.
-    let is_rowid = parts.iter().all(|part| part.2 != "pk");
+    let is_rowid = rows.iter().all(|part| part.origin != "pk");
     for Described { mut column, key_position, .. } in described {
         if is_rowid && key_position > 0 {
             column.auto_increment = true;
             column.default = None;
         }
+        // The type must fit into the widest index that has the column.
         let indexes = table.primary_key.iter().chain(&table.indexes);
         let own = indexes.filter(|index| index.columns().any(|name| name == column.name));
         if let Some(width) = own.map(|index| index.parts.len()).max() {
@@ -64,6 +53,55 @@ pub(super) async fn table(
         table.columns.push(column);
     }
     Ok(table)
+}
+
+/// Reads the parts of a table's indexes, except partial ones. Those of one index are consecutive.
+async fn read_parts(connection: &mut SqliteConnection, table: &str) -> sqlx::Result<Vec<PartRow>> {
+    let query = "SELECT list.name, list.\"unique\", list.origin, part.name, part.\"desc\" \
+                 FROM pragma_index_list(?) list, pragma_index_xinfo(list.name) part \
+                 WHERE NOT list.partial AND part.\"key\" ORDER BY list.seq DESC, part.seqno";
+    let rows: Vec<(String, bool, String, Option<String>, bool)> =
+        sqlx::query_as(query).bind(table).fetch_all(connection).await?;
+    let mut parts = Vec::new();
+    for (index, is_unique, origin, column, is_descending) in rows {
+        parts.push(PartRow { index, is_unique, origin, column, is_descending });
+    }
+    Ok(parts)
+}
+
+/// Adds the index with these parts, unless one is an expression or a column that isn't comparable.
+fn add_index(table: &mut Table, parts: &[PartRow], described: &[Described]) {
+    let mut columns = Vec::new();
+    for part in parts {
+        let Some(name) = part.column.as_deref() else { return };
+        if !described.iter().any(|found| found.comparable && found.column.name == name) {
+            return;
+        }
+        columns.push(name);
+    }
+
+    let first = &parts[0];
+    // The index of a `UNIQUE` constraint has only an internal name.
+    let mut name = if first.origin == "u" { columns.join("_") } else { first.index.clone() };
+    if name.len() > NAME_LENGTH || table.index(&name).is_some() {
+        name = format!("{name:.50}_{}", table.indexes.len());
+    }
+
+    let kind = if first.is_unique { IndexKind::Unique } else { IndexKind::Plain };
+    let mut index = Index::new(name, kind, columns);
+    for (part, row) in index.parts.iter_mut().zip(parts) {
+        part.descending = row.is_descending;
+    }
+    table.indexes.push(index);
+}
+
+fn primary_key(described: &[Described]) -> Option<Index> {
+    let mut key: Vec<_> = described.iter().filter(|found| found.key_position > 0).collect();
+    if key.is_empty() {
+        return None;
+    }
+    key.sort_by_key(|found| found.key_position);
+    Some(Index::new("PRIMARY", IndexKind::Primary, key.iter().map(|found| &*found.column.name)))
 }
 
 /// Returns a type that fits into an index of `width` columns. Queries do not enforce its length.
@@ -90,6 +128,7 @@ pub(super) async fn add_foreign_keys(
                  FROM pragma_foreign_key_list(?) ORDER BY id DESC, seq";
     let names = schema.tables.iter().map(|table| table.name.to_ascii_lowercase());
     let positions: HashMap<_, usize> = names.zip(0..).collect();
+    // SQLite doesn't list the names of foreign keys, so they are numbered.
     let mut number = 0;
     for at in 0..schema.tables.len() {
         if !foreign.contains(&schema.tables[at].name) {
@@ -97,9 +136,10 @@ pub(super) async fn add_foreign_keys(
         }
         let parts: Vec<Reference> =
             sqlx::query_as(query).bind(&schema.tables[at].name).fetch_all(&mut *connection).await?;
-        for parts in parts.chunk_by(|one, other| one.0 == other.0) {
+        for parts in parts.chunk_by(|(one_id, ..), (other_id, ..)| one_id == other_id) {
             number += 1;
-            let Some(&parent) = positions.get(&parts[0].1.to_ascii_lowercase()) else { continue };
+            let (_, parent_name, ..) = &parts[0];
+            let Some(&parent) = positions.get(&parent_name.to_ascii_lowercase()) else { continue };
             let Some(key) = foreign_key(&schema.tables[at], &schema.tables[parent], parts, number)
             else {
                 continue;
@@ -126,6 +166,7 @@ fn foreign_key(
 ) -> Option<ForeignKey> {
     use Action::{Cascade, Restrict, SetNull};
     let (.., on_delete, on_update) = parts.first()?;
+    // A key that names no columns of its parent refers to the primary key.
     let mut implied = parent.primary_key.iter().flat_map(Index::columns);
     let mut columns = Vec::new();
     let mut references = Vec::new();
@@ -133,24 +174,20 @@ fn foreign_key(
     for (_, _, from, to, ..) in parts {
         let from = table.column(from)?;
         let to = parent.column(to.as_deref().or(implied.next())?)?;
-        if from.ty != to.ty
-            && !matches!(
-                (indexable(&from.ty, 1), &to.ty),
-                (ColumnType::Varchar(_), ColumnType::Varchar(_))
-                    | (ColumnType::Varbinary(_), ColumnType::Varbinary(_))
-            )
-        {
+        if !may_refer_to(&from.ty, &to.ty) {
             return None;
         }
         nullable &= from.nullable;
         columns.push(from.name.clone());
         references.push(to.name.clone());
     }
-    parent
-        .primary_key
-        .iter()
-        .chain(&parent.indexes)
-        .find(|index| index.columns().eq(&references))?;
+
+    let mut parent_keys = parent.primary_key.iter().chain(&parent.indexes);
+    if !parent_keys.any(|index| index.columns().eq(&references)) {
+        return None;
+    }
+
+    // Other actions are left out, as is `SET NULL` unless all columns are optional.
     let action = |sql: &str| {
         [Cascade, Restrict]
             .into_iter()
@@ -166,4 +203,15 @@ fn foreign_key(
         on_delete: action(on_delete),
         on_update: action(on_update),
     })
+}
+
+/// Whether a column of the type `from` may refer to one of the type `to`. Texts and bytes may differ
+/// in their lengths.
+fn may_refer_to(from: &ColumnType, to: &ColumnType) -> bool {
+    from == to
+        || matches!(
+            (indexable(from, 1), to),
+            (ColumnType::Varchar(_), ColumnType::Varchar(_))
+                | (ColumnType::Varbinary(_), ColumnType::Varbinary(_))
+        )
 }

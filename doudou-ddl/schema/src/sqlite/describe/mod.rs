@@ -45,7 +45,8 @@ struct Found {
     foreign: BTreeSet<String>,
 }
 
-/// Tables of other tools are scanned, so only the wanted ones are read.
+/// Reads all tables of this crate, and those of other tools that `is_wanted` accepts: each of those
+/// costs a scan.
 async fn read(
     connection: &mut SqliteConnection,
     is_wanted: &(dyn Fn(&str) -> bool + Sync),
@@ -78,6 +79,7 @@ async fn read(
     Ok(found)
 }
 
+/// Describes one table. Its rows are scanned if a column lacks a recorded type.
 async fn table(
     connection: &mut SqliteConnection,
     actual: &Actual,
@@ -111,7 +113,9 @@ async fn add_set_members(connection: &mut SqliteConnection, table: &mut Table) -
             values.iter().flat_map(|value| value.split(',')).filter(|member| !member.is_empty());
         members.extend(used.collect::<BTreeSet<_>>().into_iter().map(str::to_owned));
         // A set needs a member.
-        members.extend(members.is_empty().then(String::new));
+        if members.is_empty() {
+            members.push(String::new());
+        }
     }
     Ok(())
 }

@@ -34,16 +34,18 @@ pub(super) fn as_created(declared: &Table) -> Option<Table> {
 /// added by hand. A `SET` has no members, since they are not recorded.
 pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Column]) -> Table {
     let mut table = Table { name: actual.name.clone(), ..Table::default() };
+    for (at, stored) in definition.columns.iter().enumerate() {
+        match &stored.recorded {
+            Some(ty) => table.columns.push(Column::new(unquote(stored.own[0]), ty.clone())),
+            None => table.columns.extend(inferred.get(at).cloned()),
+        }
+    }
     // Expressions are read once the types of all columns are known.
-    let typed = definition.columns.iter().zip(0..).filter_map(|(stored, at)| {
-        let ty = stored.recorded.clone();
-        let own = ty.map(|ty| Column::new(unquote(stored.own[0]), ty));
-        own.or_else(|| inferred.get(at).cloned())
-    });
-    table.columns = typed.collect();
     let columns = definition.columns.iter().zip(&table.columns);
     table.columns =
         columns.map(|(stored, typed)| column(typed, stored, definition, &table)).collect();
+
+    // An `auto` column is the primary key. Any other key is a constraint of the table.
     let auto = table.columns.iter().find(|column| column.auto_increment);
     table.primary_key =
         auto.map(|column| Index::new("PRIMARY", IndexKind::Primary, [&*column.name]));
@@ -63,12 +65,14 @@ pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Co
             }),
         }
     }
+
     table.indexes =
         actual.indexes.iter().filter_map(|(name, sql)| index(name, sql, &table)).collect();
     remove_implied_indexes(&mut table);
     table
 }
 
+/// Adds the rules of its definition to a column that has only its name and type.
 fn column(
     typed: &Column,
     stored: &StoredColumn<'_>,
@@ -83,7 +87,10 @@ fn column(
     let is_own = |rule: &&Rule<'_>| !rule.is_unmanaged && rule.inline.as_ref() == Some(&stored.key);
     for rule in definition.rules.iter().filter(is_own) {
         match (rule.kind, &mut column.ty) {
-            (Kind::PrimaryKey, _) => (column.auto_increment, column.nullable) = (true, false),
+            (Kind::PrimaryKey, _) => {
+                column.auto_increment = true;
+                column.nullable = false;
+            }
             (Kind::NotNull, _) => column.nullable = false,
             (Kind::Collation, _) => column.collation = Some(NO_CASE.to_owned()),
             (Kind::Default, ty) => {
@@ -132,35 +139,53 @@ fn foreign_key(rule: &Rule<'_>) -> Option<ForeignKey> {
 
 /// Reads an index, unless it is unmanaged.
 fn index(name: &str, sql: &str, table: &Table) -> Option<Index> {
-    let (owner, name) = name.split_at_checked(table.name.len())?;
-    let name = name.strip_prefix('.').filter(|_| owner.eq_ignore_ascii_case(&table.name))?;
+    // This crate names an index `table.index`, and writes no partial ones.
+    let (owner, rest) = name.split_at_checked(table.name.len())?;
+    let name = rest.strip_prefix('.')?;
     let words = code(sql);
+    if !owner.eq_ignore_ascii_case(&table.name) || has(&words, &["WHERE"]) {
+        return None;
+    }
+
     let kind = if is(words.get(1), &["UNIQUE"]) { IndexKind::Unique } else { IndexKind::Plain };
-    let parts = list(&tokens(sql));
-    let part = |part: &Vec<&str>| {
-        let descending = is(part.last(), &["DESC"]);
-        let (key, prefix) = match part[..part.len() - usize::from(descending)] {
-            [name] => {
-                let column = table.column(&unquote(name))?;
-                let prefix =
-                    needed_prefix(&column.ty, parts.len()).filter(|_| kind == IndexKind::Plain);
-                (IndexKey::Column(column.name.clone()), prefix)
-            }
-            ["substr", "(", name, ",", "1", ",", length, ")"]
-            | ["substr", "(", name, ",", "1", ",", length, ")", "COLLATE", "NOCASE"] => {
-                (IndexKey::Column(unquote(name)), Some(length.parse().ok()?))
-            }
-            [open @ "(", .., close @ ")"] => {
-                let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
-                let text = &sql[offset(open) + 1..offset(close)];
-                (IndexKey::Expression(values::expression(text, table)), None)
-            }
-            _ => return None,
-        };
-        Some(IndexPart { key, prefix, descending })
+    let items = list(&tokens(sql));
+    let mut parts = Vec::new();
+    for item in &items {
+        parts.push(index_part(item, sql, table, kind, items.len())?);
+    }
+    Some(Index { parts, ..Index::new(name, kind, []) })
+}
+
+/// Reads one of the `width` parts of an index from its tokens, which are slices of `sql`. Returns
+/// `None` if this crate wouldn't have written them.
+fn index_part(
+    part: &[&str],
+    sql: &str,
+    table: &Table,
+    kind: IndexKind,
+    width: usize,
+) -> Option<IndexPart> {
+    let descending = is(part.last(), &["DESC"]);
+    let (key, prefix) = match part[..part.len() - usize::from(descending)] {
+        [name] => {
+            let column = table.column(&unquote(name))?;
+            // Only a unique index stores its prefix, as `substr`.
+            let prefix =
+                if kind == IndexKind::Plain { needed_prefix(&column.ty, width) } else { None };
+            (IndexKey::Column(column.name.clone()), prefix)
+        }
+        ["substr", "(", name, ",", "1", ",", length, ")"]
+        | ["substr", "(", name, ",", "1", ",", length, ")", "COLLATE", "NOCASE"] => {
+            (IndexKey::Column(unquote(name)), Some(length.parse().ok()?))
+        }
+        [open @ "(", .., close @ ")"] => {
+            let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
+            let text = &sql[offset(open) + 1..offset(close)];
+            (IndexKey::Expression(values::expression(text, table)), None)
+        }
+        _ => return None,
     };
-    let parts = parts.iter().map(part).collect::<Option<_>>()?;
-    (!has(&words, &["WHERE"])).then(|| Index { parts, ..Index::new(name, kind, []) })
+    Some(IndexPart { key, prefix, descending })
 }
 
 /// Returns the prefix with which MySQL could index a column among `width`. SQLite ignores it.

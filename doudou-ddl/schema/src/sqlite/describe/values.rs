@@ -13,8 +13,10 @@ pub(super) fn between(sql: &str) -> &str {
     inner.map_or(sql, |(inner, _)| inner)
 }
 
-/// Returns the expression that `sql` brings into the stored form of a type.
+/// Inverts [`computed`]: returns the expression that `sql` brings into the stored form of a type, or
+/// `sql` itself if it has another shape.
 pub(super) fn operand<'a>(sql: &'a str, ty: &ColumnType) -> &'a str {
+    // A placeholder shows where the expression starts, and how often it occurs. That gives its length.
     let frame = computed(ty, "\0");
     let start = frame.find('\0').unwrap_or(0);
     let uses = frame.matches('\0').count().max(1);
@@ -24,6 +26,7 @@ pub(super) fn operand<'a>(sql: &'a str, ty: &ColumnType) -> &'a str {
 
 /// Reads the SQL after `DEFAULT`.
 pub(super) fn default(sql: &str, ty: &ColumnType, table: &Table) -> DefaultValue {
+    // A text with NUL is written as a concatenation in parentheses.
     let with_nul = between(sql).replace("' || char(0) || '", "\0");
     match tokens(sql)[..] {
         [text] if text.starts_with('\'') => DefaultValue::Literal(literal(&unquote(text), ty)),
@@ -100,8 +103,9 @@ pub(super) fn expression(sql: &str, table: &Table) -> String {
     let all = tokens(sql);
     let mut text = String::new();
     let mut rest = &all[..];
-    let mut end = None;
+    let mut previous_end = None;
     while let [first, ..] = rest {
+        // The number of tokens that are consumed, and their translation.
         let (length, word) = match *rest {
             ["CAST", "(", name, "AS", "NUMERIC", ")", ..] if is_decimal(name) => {
                 (6, identifier(&unquote(name)))
@@ -117,11 +121,12 @@ pub(super) fn expression(sql: &str, table: &Table) -> String {
             _ if first.starts_with('"') => (1, identifier(&unquote(first))),
             _ => (1, (*first).to_owned()),
         };
-        if end.is_some_and(|end| end != first.as_ptr()) {
+        // Tokens are slices of `sql`, so their addresses show whether they were adjacent.
+        if previous_end.is_some_and(|end| end != first.as_ptr()) {
             text.push(' ');
         }
         text += &word;
-        end = Some(rest[length - 1].as_bytes().as_ptr_range().end);
+        previous_end = Some(rest[length - 1].as_bytes().as_ptr_range().end);
         rest = &rest[length..];
     }
     text

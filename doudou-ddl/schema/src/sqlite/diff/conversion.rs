@@ -5,6 +5,9 @@ use crate::declared::reading::is_parsed_text;
 use crate::declared::{Column, Type};
 use crate::mysql::model::ColumnType;
 
+/// The SQL condition that holds for no row.
+const NEVER: &str = "0";
+
 /// SQL expressions over a row of the old table.
 pub(super) struct Conversion {
     /// The new value.
@@ -39,17 +42,19 @@ impl Conversion {
 ///
 /// `from` is its declared type, if the table records one.
 pub(crate) fn convert(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> Conversion {
-    let (value, lossy, malformed) = if from == Some(ty) {
-        (old.to_owned(), "0".to_owned(), "0".to_owned())
+    let Cast { value, lossy, malformed } = if from == Some(ty) {
+        Cast { value: old.to_owned(), lossy: NEVER.to_owned(), malformed: NEVER.to_owned() }
     } else {
         let is_single = |ty: &ColumnType| matches!(ty, ColumnType::Float { double: false, .. });
+        // An `f32` is converted with the digits that it shows, except to an integer.
         let read = if from.is_some_and(is_single) && !is_single(ty) && storage(ty) != "INTEGER" {
             &shortest(old)
         } else {
             old
         };
-        let (value, lossy, malformed) = cast(read, ty);
-        (value, lossy, format!("{malformed} OR {}", garbled(old, from, ty)))
+        let mut converted = cast(read, ty);
+        converted.malformed += &format!(" OR {}", garbled(old, from, ty));
+        converted
     };
     let fits = fits(ty, &value).unwrap_or_else(|| "1".to_owned());
     Conversion { value, lossy, invalid: format!("{malformed} OR NOT ({fits})") }
@@ -90,136 +95,197 @@ fn rounded(cut: &str, next: &str) -> String {
     )
 }
 
-/// Returns the new value, and the conditions under which the old one is cut or malformed.
-fn cast(old: &str, ty: &ColumnType) -> (String, String, String) {
+/// The SQL that brings a value into the stored form of a type, before the type's check is applied.
+struct Cast {
+    /// The new value.
+    value: String,
+    /// The condition under which the old value is cut or rounded.
+    lossy: String,
+    /// The condition under which the old value has no counterpart in the type.
+    malformed: String,
+}
+
+/// Converts the expression `old`, whatever its storage class, to a type.
+fn cast(old: &str, ty: &ColumnType) -> Cast {
     let cast = format!("CAST({old} AS {})", storage(ty));
-    // SQLite's comparison converts a text only if all of it is a number. A cast reads any prefix.
-    let no_number = format!("CAST({old} AS NUMERIC) <> {old}");
-    let differs = |value: &str| {
-        let back = ["integer", "real", "text", "blob"]
-            .map(|class| format!("WHEN '{class}' THEN CAST({value} AS {class})"));
-        format!("CASE typeof({old}) {} END <> {old} COLLATE BINARY", back.join(" "))
-    };
-    // The way back would limit 2^63 to the largest integer.
-    let rounds = |float: &str| {
-        format!(
-            "{} OR typeof({old}) = 'integer' AND abs({float}) >= 9223372036854775808.0",
-            differs(float)
-        )
-    };
-    let pad = |fraction: &str, digits: u8| match digits {
-        0 => String::new(),
-        _ => {
-            format!(" || '.' || substr({fraction} || '{}', 1, {digits})", "0".repeat(digits.into()))
-        }
-    };
-    let cut = |fraction: &str, digits: u8| format!("length(rtrim({fraction}, '0')) > {digits}");
-    // SQLite prints and parses such a float with an error in its last digit, so it can't compare.
-    let is_extreme = |class: &str| {
-        let size = format!("abs(CAST({old} AS REAL))");
-        format!("typeof({old}) = '{class}' AND {size} <> 0 AND {size} NOT BETWEEN 1e-80 AND 1e100")
-    };
-    // A cast writes 15 digits of a float, which may need 17.
-    let text = format!(
-        "iif(typeof({old}) = 'real' AND CAST({cast} AS REAL) <> {old}, printf('%!.17g', {old}), {cast})"
-    );
     match ty {
-        ColumnType::Binary(16) => {
-            let value = format!("iif({}, unhex({}), {cast})", is_uuid(old), uuid_digits(old));
-            let malformed =
-                format!("NOT {} AND (typeof({old}) = 'text' OR length({old}) > 16)", is_uuid(old));
-            (value, "0".to_owned(), malformed)
-        }
+        ColumnType::Binary(16) => Cast {
+            value: format!("iif({}, unhex({}), {cast})", is_uuid(old), uuid_digits(old)),
+            lossy: NEVER.to_owned(),
+            malformed: format!(
+                "NOT {} AND (typeof({old}) = 'text' OR length({old}) > 16)",
+                is_uuid(old)
+            ),
+        },
         ColumnType::Char(length)
         | ColumnType::Varchar(length)
         | ColumnType::Binary(length)
         | ColumnType::Varbinary(length) => {
-            let whole = if ty.has_charset() { &text } else { &cast };
-            let too_long = format!("length({whole}) > {length}");
-            // `substr` ends a text at its first NUL, so it is applied only where needed.
-            let value = format!("iif({too_long}, substr({whole}, 1, {length}), {whole})");
-            let lossy = format!("{} OR {}", differs(&value), is_extreme("real"));
-            // The start of a number is another number.
-            (value, lossy, format!("typeof({old}) IN ('integer', 'real') AND {too_long}"))
+            let whole = if ty.has_charset() { exact_text(old, &cast) } else { cast };
+            to_limited_length(old, &whole, *length)
         }
         ColumnType::Text(_) | ColumnType::Json => {
-            (text.clone(), format!("{} OR {}", differs(&text), is_extreme("real")), "0".to_owned())
+            let value = exact_text(old, &cast);
+            let lossy = format!("{} OR {}", differs(old, &value), is_extreme(old, "real"));
+            Cast { value, lossy, malformed: NEVER.to_owned() }
         }
-        ColumnType::Decimal { scale, .. } => {
-            let point = format!("instr({cast} || '.', '.')");
-            let whole = format!("substr({cast}, 1, {point} - 1)");
-            let fraction = format!("substr({cast}, {point} + 1)");
-            let digits = format!("ltrim({whole}, '-')");
-            let value = format!("({whole}{})", pad(&fraction, *scale));
-            (
-                rounded(&value, &format!("substr({fraction}, {scale} + 1, 1)")),
-                format!("{} OR {}", cut(&fraction, *scale), differs(&cast)),
-                format!(
-                    "{digits} = '' OR {digits} GLOB '0?*' OR {whole} GLOB '--*' \
-                     OR {digits} || {fraction} GLOB '*[^0-9]*'"
-                ),
-            )
-        }
+        ColumnType::Decimal { scale, .. } => to_decimal(old, &cast, *scale),
         ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {
-            let text = format!("replace(rtrim(replace({cast}, '+00:00', ''), 'Z'), ' ', 'T')");
-            let seconds = format!("substr({text} || 'T00:00:00', 1, 19)");
-            let fraction = format!("substr({text}, 21)");
-            let malformed = format!(
-                "{seconds} IS NOT strftime('%Y-%m-%dT%H:%M:%S', {seconds}) \
-                 OR {seconds} GLOB '*T24*' \
-                 OR substr({text}, 20, 1) NOT IN ('', '.') OR {fraction} GLOB '*[^0-9]*'"
-            );
-            if let ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) = ty {
-                let value = format!("({seconds}{} || '{}')", pad(&fraction, *digits), zone(ty));
-                (value, cut(&fraction, *digits), malformed)
-            } else {
-                let lossy = format!("substr({text}, 11) GLOB '*[1-9]*'");
-                (format!("substr({text}, 1, 10)"), lossy, malformed)
-            }
+            to_date_or_time(&cast, ty)
         }
         ColumnType::Float { double: false, .. } => {
             let value = single(&cast);
-            let lossy = rounds(&value);
+            let lossy = float_differs(old, &value);
             let range =
                 format!("BETWEEN {:e} AND {:e}", f64::from(f32::MIN_POSITIVE), f64::from(f32::MAX));
-            (value, lossy, format!("{no_number} OR {cast} <> 0 AND abs({cast}) NOT {range}"))
+            let malformed =
+                format!("{} OR {cast} <> 0 AND abs({cast}) NOT {range}", is_no_number(old));
+            Cast { value, lossy, malformed }
         }
         ColumnType::Float { .. } => {
             let overflows = format!("typeof({old}) = 'text' AND abs({cast}) > {:e}", f64::MAX);
-            (
-                cast.clone(),
-                format!("{} OR {}", rounds(&cast), is_extreme("text")),
-                format!("{no_number} OR {overflows}"),
-            )
+            let lossy = format!("{} OR {}", float_differs(old, &cast), is_extreme(old, "text"));
+            Cast { value: cast, lossy, malformed: format!("{} OR {overflows}", is_no_number(old)) }
         }
         ColumnType::Time(digits) => {
+            // A time is stored in microseconds.
             let value = format!("({cast} - {cast} % 1e{})", 6_u8.saturating_sub(*digits));
-            let lossy = differs(&value);
-            (value, lossy, "0".to_owned())
+            let lossy = differs(old, &value);
+            Cast { value, lossy, malformed: NEVER.to_owned() }
         }
         _ if *ty == ColumnType::BOOL => {
-            let word = format!("lower({old}) IN ('t', 'true', 'f', 'false')");
-            let value = format!("iif({word}, lower({old}) GLOB 't*', {cast})");
-            (value, "0".to_owned(), format!("NOT {word} AND {cast} <> {old}"))
+            let is_word = format!("lower({old}) IN ('t', 'true', 'f', 'false')");
+            Cast {
+                value: format!("iif({is_word}, lower({old}) GLOB 't*', {cast})"),
+                lossy: NEVER.to_owned(),
+                malformed: format!("NOT {is_word} AND {cast} <> {old}"),
+            }
         }
-        _ if storage(ty) == "INTEGER" => {
-            // A cast stops at an exponent, and saturates at the ends of the range.
-            let malformed = format!(
-                "{no_number} OR typeof({old}) = 'text' AND {old} GLOB '*[eE]*' \
-                 OR abs(CAST({old} AS REAL)) >= 9223372036854775808.0 AND {}",
-                differs(&cast)
-            );
-            // As on the servers, half of a decimal is rounded away from zero, and of a float to even.
-            let is_up = format!(
-                "iif(typeof({old}) = 'real', \
-                 abs({old} - {cast}) > 0.5 OR abs({old} - {cast}) = 0.5 AND {cast} % 2, \
-                 {old} GLOB '*.[5-9]*')"
-            );
-            let value = format!("({cast} + iif({is_up}, sign(CAST({old} AS REAL)), 0))");
-            (value, differs(&cast), malformed)
+        _ if storage(ty) == "INTEGER" => to_integer(old, &cast),
+        _ => {
+            let lossy = differs(old, &cast);
+            Cast { value: cast, lossy, malformed: NEVER.to_owned() }
         }
-        _ => (cast.clone(), differs(&cast), "0".to_owned()),
     }
+}
+
+/// Cuts `whole`, which is `old` as a text or as bytes, to a length.
+fn to_limited_length(old: &str, whole: &str, length: u32) -> Cast {
+    let too_long = format!("length({whole}) > {length}");
+    // `substr` ends a text at its first NUL, so it is applied only where needed.
+    let value = format!("iif({too_long}, substr({whole}, 1, {length}), {whole})");
+    let lossy = format!("{} OR {}", differs(old, &value), is_extreme(old, "real"));
+    // The first digits of a number are another number, so a number must not be cut.
+    let malformed = format!("typeof({old}) IN ('integer', 'real') AND {too_long}");
+    Cast { value, lossy, malformed }
+}
+
+/// Converts to a decimal with `scale` fractional digits. `cast` is `old` as a text.
+fn to_decimal(old: &str, cast: &str, scale: u8) -> Cast {
+    let point = format!("instr({cast} || '.', '.')");
+    let whole = format!("substr({cast}, 1, {point} - 1)");
+    let fraction = format!("substr({cast}, {point} + 1)");
+    let digits = format!("ltrim({whole}, '-')");
+    let truncated = format!("({whole}{})", append_fraction(&fraction, scale));
+    Cast {
+        value: rounded(&truncated, &format!("substr({fraction}, {scale} + 1, 1)")),
+        lossy: format!("{} OR {}", has_more_digits(&fraction, scale), differs(old, cast)),
+        malformed: format!(
+            "{digits} = '' OR {digits} GLOB '0?*' OR {whole} GLOB '--*' \
+             OR {digits} || {fraction} GLOB '*[^0-9]*'"
+        ),
+    }
+}
+
+/// Converts the text `cast` to a date, a `datetime` or a `timestamp`.
+fn to_date_or_time(cast: &str, ty: &ColumnType) -> Cast {
+    // The text in the form `2000-01-01T00:00:00.5`. An offset other than UTC stays, and is malformed.
+    let text = format!("replace(rtrim(replace({cast}, '+00:00', ''), 'Z'), ' ', 'T')");
+    let seconds = format!("substr({text} || 'T00:00:00', 1, 19)");
+    let fraction = format!("substr({text}, 21)");
+    let malformed = format!(
+        "{seconds} IS NOT strftime('%Y-%m-%dT%H:%M:%S', {seconds}) \
+         OR {seconds} GLOB '*T24*' \
+         OR substr({text}, 20, 1) NOT IN ('', '.') OR {fraction} GLOB '*[^0-9]*'"
+    );
+
+    if let ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) = ty {
+        let value = format!("({seconds}{} || '{}')", append_fraction(&fraction, *digits), zone(ty));
+        Cast { value, lossy: has_more_digits(&fraction, *digits), malformed }
+    } else {
+        // A date loses any time but midnight.
+        let lossy = format!("substr({text}, 11) GLOB '*[1-9]*'");
+        Cast { value: format!("substr({text}, 1, 10)"), lossy, malformed }
+    }
+}
+
+/// Rounds to an integer. `cast` is `old` without its fraction.
+fn to_integer(old: &str, cast: &str) -> Cast {
+    let lossy = differs(old, cast);
+    // A cast stops at an exponent, and saturates at the ends of the range.
+    let malformed = format!(
+        "{} OR typeof({old}) = 'text' AND {old} GLOB '*[eE]*' \
+         OR abs(CAST({old} AS REAL)) >= 9223372036854775808.0 AND {lossy}",
+        is_no_number(old)
+    );
+    // As on the servers, half of a decimal is rounded away from zero, and of a float to even.
+    let is_up = format!(
+        "iif(typeof({old}) = 'real', \
+         abs({old} - {cast}) > 0.5 OR abs({old} - {cast}) = 0.5 AND {cast} % 2, \
+         {old} GLOB '*.[5-9]*')"
+    );
+    let value = format!("({cast} + iif({is_up}, sign(CAST({old} AS REAL)), 0))");
+    Cast { value, lossy, malformed }
+}
+
+/// Returns `old` as a text. Its plain `cast` writes 15 digits of a float, which may need 17.
+fn exact_text(old: &str, cast: &str) -> String {
+    format!(
+        "iif(typeof({old}) = 'real' AND CAST({cast} AS REAL) <> {old}, printf('%!.17g', {old}), {cast})"
+    )
+}
+
+/// Returns the SQL that appends a point and exactly `digits` digits of `fraction` to a text.
+fn append_fraction(fraction: &str, digits: u8) -> String {
+    if digits == 0 {
+        return String::new();
+    }
+    format!(" || '.' || substr({fraction} || '{}', 1, {digits})", "0".repeat(digits.into()))
+}
+
+/// Returns the condition under which `fraction` has more than `digits` significant digits.
+fn has_more_digits(fraction: &str, digits: u8) -> String {
+    format!("length(rtrim({fraction}, '0')) > {digits}")
+}
+
+/// Returns the condition under which a value is no number.
+fn is_no_number(old: &str) -> String {
+    // SQLite's comparison converts a text only if all of it is a number. A cast reads any prefix.
+    format!("CAST({old} AS NUMERIC) <> {old}")
+}
+
+/// Returns the condition under which `value`, cast back to the storage class of `old`, isn't `old`.
+fn differs(old: &str, value: &str) -> String {
+    let back = ["integer", "real", "text", "blob"]
+        .map(|class| format!("WHEN '{class}' THEN CAST({value} AS {class})"));
+    format!("CASE typeof({old}) {} END <> {old} COLLATE BINARY", back.join(" "))
+}
+
+/// Like [`differs`], for a float. The cast back would limit 2^63 to the largest integer, and so hide
+/// that this integer was rounded.
+fn float_differs(old: &str, float: &str) -> String {
+    format!(
+        "{} OR typeof({old}) = 'integer' AND abs({float}) >= 9223372036854775808.0",
+        differs(old, float)
+    )
+}
+
+/// Returns the condition under which a value of a storage class is a very small or very large number.
+/// SQLite prints and parses such a float with an error in its last digit, so [`differs`] can't tell
+/// whether it is kept.
+fn is_extreme(old: &str, class: &str) -> String {
+    let size = format!("abs(CAST({old} AS REAL))");
+    format!("typeof({old}) = '{class}' AND {size} <> 0 AND {size} NOT BETWEEN 1e-80 AND 1e100")
 }
 
 /// Returns the condition under which a cast would succeed, but change the meaning of the value.

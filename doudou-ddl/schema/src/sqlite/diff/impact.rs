@@ -37,15 +37,20 @@ impl Converted<'_> {
     ///
     /// A cut counts only if the object `copies` the values: others see what the user has allowed.
     pub(super) fn guard(&self, object: Object<&str>, copies: bool) -> Option<Change> {
+        if self.old.recorded.as_ref() == Some(self.ty) {
+            return None;
+        }
         let Conversion { value, lossy, .. } = &self.conversion;
         let name = identifier(&self.old.key);
         let mut condition =
             format!("(typeof({value}) <> typeof({name}) OR {value} <> {name} COLLATE BINARY)");
-        condition.extend((!copies).then(|| format!(" AND NOT ({lossy})")));
+        if !copies {
+            condition += &format!(" AND NOT ({lossy})");
+        }
         let reason =
             format!("it uses the stored form of `{}`; drop it for this sync", self.old.key);
         let at_stake = rows_where(self.table, &condition, "rows whose stored form would change");
-        (self.old.recorded.as_ref() != Some(self.ty)).then(|| guard(object, &reason, at_stake))
+        Some(guard(object, &reason, at_stake))
     }
 }
 

@@ -22,7 +22,7 @@ use renames::Paired;
 use violations::Parents;
 
 use super::error::{Error, conflict, first};
-use super::inspect::Catalog;
+use super::inspect::{Actual, Catalog};
 use super::tokens::identifier;
 use super::{NAMING, ambiguous};
 use crate::mysql::model::{IndexKind, Schema, Table};
@@ -40,12 +40,14 @@ pub(super) fn diff(
     let dependents = Dependents::new(catalog);
     let declared = desired.tables.iter().map(|table| (table.name.to_ascii_lowercase(), table));
     let parents = Parents { catalog, declared: declared.collect() };
+
     // In a chain of renames, each table gives up its index names before the next one takes them.
     let renames = paired.tables.renames.iter().enumerate();
     let turns: HashMap<_, _> = renames.map(|(turn, rename)| (&rename.to, turn)).collect();
     let mut tables: Vec<_> = desired.tables.iter().collect();
     tables.retain(|table| !options.untouched_tables.contains(&table.name));
     tables.sort_by_key(|table| turns.get(&table.name));
+
     for table in tables {
         match catalog.get(&table.name.to_ascii_lowercase()) {
             None => created.push(create(table, catalog)?),
@@ -64,51 +66,66 @@ pub(super) fn diff(
                 return Err(conflict(&table.name, message));
             }
         }
-        for reason in ambiguous::warnings(table) {
-            plan.kept.push(Kept { table: table.name.clone(), reason });
-        }
-        for index in table.indexes.iter().filter(|index| {
-            index.kind == IndexKind::Fulltext && !search::is_supported(table, index)
-        }) {
-            let reason = format!(
-                "the full-text index `{}` is not created: SQLite needs plain columns and a primary key",
-                index.name
-            );
-            plan.kept.push(Kept { table: table.name.clone(), reason });
-        }
+        plan.kept.extend(warnings(table));
     }
     // A renamed table gives up its index names before a new table takes them.
     plan.statements.append(&mut created);
+
     let is_managed = |at: usize| {
         let key = &paired.keys[at];
-        let actual = &catalog[&paired.keys[at]];
+        let actual = &catalog[key];
         actual.kind == "table"
             && actual.name.starts_with(&options.prefix)
             && !dependents.may_be_shadow(key)
     };
     let mut dropped = BTreeSet::new();
     let mut conflicts = Vec::new();
-    for at in paired.tables.prune(
+    let pruned = paired.tables.prune(
         is_managed,
         &NAMING,
         &options.ignoring(&desired.views),
         &mut plan.kept,
         &mut conflicts,
-    ) {
-        let name = &catalog[&paired.keys[at]].name;
-        let drop = Change {
-            at_stake: rows_where(name, "1", "rows"),
-            ..removal(Object::Table, "no struct declares it")
-        };
-        dropped.insert(&paired.keys[at]);
-        let searches = search::existing(&catalog[&paired.keys[at]]);
-        let mut steps: Vec<_> = searches.flat_map(|(name, _)| search::remove(name)).collect();
-        steps.push(format!("DROP TABLE {}", identifier(name)));
-        plan.statements.push(statement(name, &steps, vec![drop]));
+    );
+    for at in pruned {
+        let key = &paired.keys[at];
+        dropped.insert(key);
+        plan.statements.push(drop_table(&catalog[key]));
     }
     first(conflicts)?;
     dependents.check_drops(&dropped)?;
     Ok(plan)
+}
+
+/// Returns notes on the parts of a declared table that SQLite treats differently or can't create.
+fn warnings(table: &Table) -> Vec<Kept> {
+    let mut notes = Vec::new();
+    for reason in ambiguous::warnings(table) {
+        notes.push(Kept { table: table.name.clone(), reason });
+    }
+    for index in &table.indexes {
+        if index.kind == IndexKind::Fulltext && !search::is_supported(table, index) {
+            let reason = format!(
+                "the full-text index `{}` is not created: SQLite needs plain columns and a primary key",
+                index.name
+            );
+            notes.push(Kept { table: table.name.clone(), reason });
+        }
+    }
+    notes
+}
+
+/// Returns the statement that drops a table with its full-text indexes, which have tables of their own.
+fn drop_table(actual: &Actual) -> Statement {
+    let name = &actual.name;
+    let drop = Change {
+        at_stake: rows_where(name, "1", "rows"),
+        ..removal(Object::Table, "no struct declares it")
+    };
+    let searches = search::existing(actual);
+    let mut steps: Vec<_> = searches.flat_map(|(name, _)| search::remove(name)).collect();
+    steps.push(format!("DROP TABLE {}", identifier(name)));
+    statement(name, &steps, vec![drop])
 }
 
 fn create(table: &Table, catalog: &Catalog) -> Result<Statement, Error> {

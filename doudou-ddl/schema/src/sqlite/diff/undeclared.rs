@@ -39,71 +39,63 @@ impl Comparison<'_> {
         changes: &mut Vec<Change>,
         notes: &mut Vec<String>,
     ) {
-        let same = |a: &Rule<'_>, b: &Rule<'_>| (&a.name, &a.body) == (&b.name, &b.body);
         let old = constraints(self.old);
         let new = constraints(self.new);
-        let added = || new.iter().filter(|new| !old.iter().any(|old| same(old, new)));
-        let mut differs = added().next().is_some();
-        let mut marked = None;
+        let mut added = new.clone();
+        added.retain(|new| !old.iter().any(|old| is_same(old, new)));
+
+        let mut constraints_differ = !added.is_empty();
         let mut dropped = Vec::new();
+        let mut marked_column = None;
         for rule in &self.old.rules {
             let (kind, name) = title(rule);
             let title = format!("{kind} {name}");
             let object = Object::Attached(&*title);
-            if !rule.is_unmanaged {
-                if rule.inline.is_some() || new.iter().any(|new| same(new, rule)) {
-                    continue;
-                }
-                let uses =
-                    |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
-                let is_replaced = rule.kind == Kind::ForeignKey
-                    && self.options.replaces(
-                        &NAMING.parse(&self.table.name),
-                        KeyKind::Foreign,
-                        uses,
-                    );
-                // A struct once declared this rule.
-                if self.options.keep_undeclared
-                    && !is_replaced
-                    && rule.kind != Kind::PrimaryKey
-                    && self.dropped(&rule.columns).is_none()
-                    && !added().any(|new| replaces(new, rule))
-                {
-                    let fate = self.restriction(rule, object);
-                    if self.record(fate, object, changes) {
-                        clauses.push(sql(rule));
-                        notes.push(Kept::undeclared(kind, rule.name.as_ref().unwrap_or(&rule.sql)));
-                    }
-                } else {
-                    differs = true;
-                    dropped.extend((!added().any(|new| replaces(new, rule))).then_some(title));
+
+            if rule.is_unmanaged {
+                let mut columns = self.new.columns.iter();
+                let position = columns.position(|column| rule.inline.as_ref() == Some(&column.key));
+                // The rules of a dropped column go with it.
+                let is_of_dropped_column = rule.inline.is_some() && position.is_none();
+                if !is_of_dropped_column && self.record(self.fate(rule, object), object, changes) {
+                    notes.push(note(object));
+                    add_unmanaged(clauses, rule, position, &mut marked_column);
                 }
                 continue;
             }
-            let position =
-                |key: &String| self.new.columns.iter().position(|column| column.key == *key);
-            let inline = rule.inline.as_ref().map(position);
-            // The rules of a dropped column go with it.
-            if inline == Some(None) || !self.record(self.fate(rule, object), object, changes) {
+
+            // A struct's rules within a column are compared with that column.
+            if rule.inline.is_some() || new.iter().any(|new| is_same(new, rule)) {
                 continue;
             }
-            notes.push(note(object));
-            match inline.flatten() {
-                _ if rule.kind == Kind::PrimaryKey => {
-                    let columns: Vec<_> =
-                        rule.columns.iter().map(|column| identifier(column)).collect();
-                    clauses.push(format!("{KEPT} UNIQUE ({})", columns.join(", ")));
+
+            // A struct once declared this rule.
+            let is_edited = added.iter().any(|new| replaces(new, rule));
+            if is_edited || !self.may_keep_former(rule) {
+                constraints_differ = true;
+                if !is_edited {
+                    dropped.push(title);
                 }
-                Some(at) if marked.replace(at) == Some(at) => {
-                    clauses[at] += &format!(" {}", sql(rule));
-                }
-                Some(at) => clauses[at] += &format!(" {KEPT} {}", sql(rule)),
-                None => clauses.push(format!("{KEPT} {}", sql(rule))),
+            } else if self.record(self.restriction(rule, object), object, changes) {
+                clauses.push(sql(rule));
+                notes.push(Kept::undeclared(kind, rule.name.as_ref().unwrap_or(&rule.sql)));
             }
         }
-        if differs {
+
+        if constraints_differ {
             changes.push(change(Object::Constraints, Edit::Constraints { dropped }, Risk::Rebuild));
         }
+    }
+
+    /// Whether a table constraint that the struct no longer declares may stay.
+    fn may_keep_former(&self, rule: &Rule<'_>) -> bool {
+        let uses = |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
+        let is_replaced = rule.kind == Kind::ForeignKey
+            && self.options.replaces(&NAMING.parse(&self.table.name), KeyKind::Foreign, uses);
+        self.options.keep_undeclared
+            && !is_replaced
+            && rule.kind != Kind::PrimaryKey
+            && self.dropped(&rule.columns).is_none()
     }
 
     /// Returns whether the table keeps its rowids, or gets them.
@@ -149,6 +141,7 @@ impl Comparison<'_> {
         Some(Fate::Lost(format!("its column `{}` is dropped", names.iter().find(is_dropped)?)))
     }
 
+    /// Returns the fate of an unmanaged rule.
     fn fate(&self, rule: &Rule<'_>, object: Object<&str>) -> Fate {
         if let Some(lost) = self.dropped(&rule.columns) {
             return lost;
@@ -157,6 +150,7 @@ impl Comparison<'_> {
         let declared = |kind| self.new.rule(column, kind).is_some();
         let field = self.table.columns.iter().find(|field| field.name.eq_ignore_ascii_case(column));
         let lost = |reason: &str| Fate::Lost(reason.to_owned());
+
         match rule.kind {
             Kind::Generated if declared(Kind::Generated) => Fate::Declared,
             Kind::Generated => lost("the field has no `#[dd(generated = …)]`"),
@@ -209,6 +203,8 @@ impl Comparison<'_> {
         on_expression(self.converted, object, &rule.body).map_or_else(Fate::Lost, Fate::Kept)
     }
 
+    /// Returns the fate of an unmanaged foreign key. It stays unless the struct declares one on the
+    /// same columns and to the same table.
     fn foreign_key(&self, rule: &Rule<'_>) -> Fate {
         let mut keys = self.new.rules.iter().filter(|new| new.kind == Kind::ForeignKey);
         let Some(new) =
@@ -234,6 +230,8 @@ impl Comparison<'_> {
             self.converted.iter().find(|column| Some(&column.old.key) == rule.inline.as_ref())?;
         let name = identifier(&column.old.key);
         let conversion = &column.conversion;
+
+        // The default takes the place of the column, so that the column's conversion applies to it.
         let written = &rule.sql["DEFAULT".len()..];
         let default =
             default_string(written).map_or_else(|| written.to_owned(), |text| string(&text));
@@ -247,6 +245,7 @@ impl Comparison<'_> {
         Some(guard(object, "declare it with `#[dd(default = …)]`", Some(at_stake)))
     }
 
+    /// Whether the struct declares `auto` on a key's columns: only those get an inline primary key.
     fn is_auto(&self, key: &Rule<'_>) -> bool {
         key.columns.iter().all(|name| self.new.rule(name, Kind::PrimaryKey).is_some())
     }
@@ -270,15 +269,48 @@ fn constraints<'a>(table: &'a Definition<'a>) -> Vec<&'a Rule<'a>> {
     table.rules.iter().filter(|rule| rule.inline.is_none() && !rule.is_unmanaged).collect()
 }
 
+/// Writes an unmanaged rule into the clauses of the new table, behind the mark [`KEPT`].
+///
+/// `position` is that of the column whose definition has the rule. A column needs the mark only
+/// once, so `marked_column` remembers the last one that got it.
+fn add_unmanaged(
+    clauses: &mut Vec<String>,
+    rule: &Rule<'_>,
+    position: Option<usize>,
+    marked_column: &mut Option<usize>,
+) {
+    // The struct decides the primary key, so the old one stays only as a unique constraint.
+    if rule.kind == Kind::PrimaryKey {
+        let columns: Vec<_> = rule.columns.iter().map(|column| identifier(column)).collect();
+        clauses.push(format!("{KEPT} UNIQUE ({})", columns.join(", ")));
+        return;
+    }
+    let Some(at) = position else {
+        clauses.push(format!("{KEPT} {}", sql(rule)));
+        return;
+    };
+    if *marked_column != Some(at) {
+        clauses[at] += &format!(" {KEPT}");
+        *marked_column = Some(at);
+    }
+    clauses[at] += &format!(" {}", sql(rule));
+}
+
+fn is_same(one: &Rule<'_>, other: &Rule<'_>) -> bool {
+    one.name == other.name && one.body == other.body
+}
+
 /// Whether a newly declared constraint is an edit of one that is no longer declared.
 fn replaces(new: &Rule<'_>, old: &Rule<'_>) -> bool {
     let names = new.name.as_ref().zip(old.name.as_ref());
+    let has_same_name = names.is_some_and(|(new, old)| new.eq_ignore_ascii_case(old));
+    let has_same_columns = new.columns.len() == old.columns.len()
+        && new.columns.iter().all(|column| old.columns.contains(column));
+    // Columns can have several checks, so they don't identify a check that has a name.
+    let is_named_check = old.kind == Kind::Check && old.name.is_some();
     new.body == old.body
-        || names.is_some_and(|(new, old)| new.eq_ignore_ascii_case(old))
-        || new.kind == old.kind
-            && new.columns.len() == old.columns.len()
-            && new.columns.iter().all(|column| old.columns.contains(column))
-            && (old.name.is_none() || old.kind != Kind::Check)
+        || has_same_name
+        || (new.kind == old.kind && has_same_columns && !is_named_check)
 }
 
 fn is_null(default: &Rule<'_>) -> bool {

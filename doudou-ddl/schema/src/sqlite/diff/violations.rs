@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use super::changes::guard;
 use super::undeclared::{Comparison, title};
-use crate::mysql::model::{ForeignKey, Index, IndexKey, Table};
+use crate::mysql::model::{ColumnType, ForeignKey, Index, IndexKey, Table};
 use crate::plan::{AtStake, Change, Object};
 use crate::sqlite::inspect::Catalog;
 use crate::sqlite::inspect::definition::{Definition, Kind, Rule};
@@ -49,6 +49,7 @@ impl<'a> Outlook<'a> {
 
     /// Returns a subquery with these columns, unless the value of one is unknown.
     fn rows<'n>(&self, columns: impl IntoIterator<Item = &'n str>) -> Option<String> {
+        // The constant keeps the list valid without columns.
         let mut list = vec!["1".to_owned()];
         for name in columns.into_iter().map(|name| identifier(&name.to_ascii_lowercase())) {
             list.push(format!("{} AS {name}", self.values.get(&name)?));
@@ -88,58 +89,65 @@ impl<'a> Outlook<'a> {
 
     /// Returns guards for the declared primary key, checks and foreign keys that rows may violate.
     pub(crate) fn guards(&self, parents: &Parents<'_>) -> Vec<Change> {
-        let Comparison { table, old, new, .. } = self.comparison;
+        let Comparison { table, new, .. } = self.comparison;
         let mut guards = Vec::new();
-        let mut push = |object: Object<&str>, reason: &str, at_stake: Option<AtStake>| {
-            guards.extend(at_stake.map(|at_stake| guard(object, reason, Some(at_stake))));
-        };
-        let had = |is: &dyn Fn(&Rule<'_>) -> bool| old.rules.iter().any(is);
-        let lower = |names: &mut dyn Iterator<Item = &str>| -> Vec<String> {
-            names.map(str::to_ascii_lowercase).collect()
-        };
         if let Some(key) = &table.primary_key {
-            let columns = lower(&mut key.columns());
-            if self.converts(key.columns())
-                || !had(&|rule| rule.kind == Kind::PrimaryKey && rule.columns == columns)
-            {
-                // The key ignores prefixes.
-                let whole = Index::new("", key.kind, key.columns());
-                push(
-                    Object::PrimaryKey,
-                    &format!("({})", columns.join(", ")),
-                    self.duplicates(&whole),
-                );
-            }
+            guards.extend(self.primary_key_guard(key));
         }
-        for check in
-            new.rules.iter().filter(|rule| rule.kind == Kind::Check && rule.inline.is_none())
-        {
-            let columns = || check.columns.iter().map(String::as_str);
-            if self.converts(columns()) || !had(&|rule| rule.body == check.body) {
-                let (kind, name) = title(check);
-                let at_stake = self.rows(columns()).map(|rows| {
-                    AtStake::new(
-                        format!(
-                            "SELECT count(*) FROM {rows} WHERE NOT {}",
-                            &check.sql["CHECK".len()..]
-                        ),
-                        "rows that violate it",
-                    )
-                });
-                push(Object::Attached(&format!("{kind} {name}")), "", at_stake);
+        for rule in &new.rules {
+            if rule.kind == Kind::Check && rule.inline.is_none() {
+                guards.extend(self.check_guard(rule));
             }
         }
         for key in &table.foreign_keys {
-            // The orphans of an existing key don't stop a run.
-            let columns = lower(&mut key.columns.iter().map(String::as_str));
-            let parent = Some(key.table.to_ascii_lowercase());
-            if !had(&|rule| rule.columns == columns && rule.parent() == parent) {
-                let object = Object::ForeignKey(&*key.name);
-                let reason = format!("to `{}`", key.table);
-                push(object, &reason, self.orphans(key, parents));
-            }
+            guards.extend(self.foreign_key_guard(key, parents));
         }
         guards
+    }
+
+    /// Returns a guard for a primary key that is new, or has a converted column.
+    fn primary_key_guard(&self, key: &Index) -> Option<Change> {
+        let columns: Vec<_> = key.columns().map(str::to_ascii_lowercase).collect();
+        let mut old_rules = self.comparison.old.rules.iter();
+        let exists = old_rules.any(|rule| rule.kind == Kind::PrimaryKey && rule.columns == columns);
+        if exists && !self.converts(key.columns()) {
+            return None;
+        }
+
+        // The key ignores prefixes.
+        let whole = Index::new("", key.kind, key.columns());
+        let at_stake = self.duplicates(&whole)?;
+        Some(guard(Object::PrimaryKey, &format!("({})", columns.join(", ")), Some(at_stake)))
+    }
+
+    /// Returns a guard for a check that is new, or reads a converted column.
+    fn check_guard(&self, check: &Rule<'_>) -> Option<Change> {
+        let columns = || check.columns.iter().map(String::as_str);
+        let exists = self.comparison.old.rules.iter().any(|rule| rule.body == check.body);
+        if exists && !self.converts(columns()) {
+            return None;
+        }
+
+        let rows = self.rows(columns())?;
+        let condition = &check.sql["CHECK".len()..];
+        let query = format!("SELECT count(*) FROM {rows} WHERE NOT {condition}");
+        let at_stake = AtStake::new(query, "rows that violate it");
+        let (kind, name) = title(check);
+        Some(guard(Object::Attached(&format!("{kind} {name}")), "", Some(at_stake)))
+    }
+
+    /// Returns a guard for a new foreign key. The orphans of an existing key don't stop a run.
+    fn foreign_key_guard(&self, key: &ForeignKey, parents: &Parents<'_>) -> Option<Change> {
+        let columns: Vec<_> = key.columns.iter().map(|name| name.to_ascii_lowercase()).collect();
+        let parent = Some(key.table.to_ascii_lowercase());
+        let mut old_rules = self.comparison.old.rules.iter();
+        if old_rules.any(|rule| rule.columns == columns && rule.parent() == parent) {
+            return None;
+        }
+
+        let at_stake = self.orphans(key, parents)?;
+        let reason = format!("to `{}`", key.table);
+        Some(guard(Object::ForeignKey(&*key.name), &reason, Some(at_stake)))
     }
 
     /// Counts the rows without a parent, unless the referenced columns change too.
@@ -149,31 +157,38 @@ impl<'a> Outlook<'a> {
             key.columns.iter().map(|column| format!("child.{}", identifier(column))).collect();
         let mut conditions: Vec<_> =
             children.iter().map(|child| format!("{child} NOT NULL")).collect();
+
+        // If the parent doesn't exist yet, each row with a complete key is an orphan.
         if let Some(parent) = parents.catalog.get(&name) {
             let stored = Definition::of(parent);
             let declared = parents.declared.get(&name);
             let mut joins = Vec::new();
             for (column, child) in key.references.iter().zip(&children) {
                 let recorded = stored.column(column)?.recorded.as_ref();
-                if declared.is_some_and(|table| {
-                    table.column(column).is_none_or(|referenced| {
-                        recorded != Some(&referenced.ty)
-                            || referenced.collation.is_some()
-                            || table.options.collation.is_some()
-                    })
-                }) {
+                if declared.is_some_and(|table| may_change(table, column, recorded)) {
                     return None;
                 }
                 let collation = stored.rule(&column.to_ascii_lowercase(), Kind::Collation);
                 let collation = collation.map_or("COLLATE BINARY", |rule| &rule.sql);
+                // The `+` removes the child's affinity, so that the parent's decides.
                 joins.push(format!("parent.{} {collation} = +{child}", identifier(column)));
             }
             let parent = identifier(&parent.name);
             let joins = joins.join(" AND ");
             conditions.push(format!("NOT EXISTS (SELECT 1 FROM {parent} parent WHERE {joins})"));
         }
+
         let rows = self.rows(key.columns.iter().map(String::as_str))?;
         let query = format!("SELECT count(*) FROM {rows} child WHERE {}", conditions.join(" AND "));
         Some(AtStake::new(query, format!("rows that refer to no row of `{}`", key.table)))
     }
+}
+
+/// Whether the sync may change how the values in a column of a declared table compare. `recorded`
+/// is the column's present type.
+fn may_change(table: &Table, column: &str, recorded: Option<&ColumnType>) -> bool {
+    let Some(declared) = table.column(column) else { return true };
+    recorded != Some(&declared.ty)
+        || declared.collation.is_some()
+        || table.options.collation.is_some()
 }

@@ -7,7 +7,9 @@
 use doudou_model::sqlite::expression::translate;
 use doudou_text::hex;
 
-use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, IndexKey, IndexKind, Table};
+use crate::mysql::model::{
+    Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, Table,
+};
 use crate::sqlite::error::{Error, conflict};
 use crate::sqlite::tokens::{identifier, string};
 
@@ -40,9 +42,9 @@ pub(crate) fn fits(ty: &ColumnType, value: &str) -> Option<String> {
         _ => format!(".{}", "?".repeat(digits.into())),
     };
     Some(match ty {
-        Integer { kind, unsigned, .. } if kind.bits() == 64 => {
-            unsigned.then(|| format!("{value} >= 0"))?
-        }
+        // SQLite's integers have 64 bits and a sign, so only the lower limit can be missed.
+        Integer { kind, unsigned: true, .. } if kind.bits() == 64 => format!("{value} >= 0"),
+        Integer { kind, .. } if kind.bits() == 64 => return None,
         Integer { kind, unsigned, .. } => {
             let (min, max) = kind.range(*unsigned);
             format!("{value} BETWEEN {min} AND {max}")
@@ -77,8 +79,6 @@ pub(crate) fn fits(ty: &ColumnType, value: &str) -> Option<String> {
 
 /// Returns the definitions of the columns, followed by those of the constraints.
 pub(crate) fn clauses(table: &Table) -> Result<Vec<String>, Error> {
-    let names =
-        |names: &[String]| names.iter().map(|name| identifier(name)).collect::<Vec<_>>().join(", ");
     let key: Vec<String> =
         table.primary_key.iter().flat_map(Index::columns).map(str::to_owned).collect();
     let mut clauses = Vec::new();
@@ -92,26 +92,13 @@ pub(crate) fn clauses(table: &Table) -> Result<Vec<String>, Error> {
         }
         clauses.push(column(table, declared)?);
     }
+    // An `auto` column has the primary key in its own definition.
     if !key.is_empty() && !table.columns.iter().any(|column| column.auto_increment) {
-        clauses.push(format!("PRIMARY KEY ({})", names(&key)));
+        clauses.push(format!("PRIMARY KEY ({})", quoted_list(&key)));
     }
+
     for key in &table.foreign_keys {
-        if key.database.is_some() {
-            let message =
-                format!("SQLite cannot refer to another database, as `{}` does", key.name);
-            return Err(conflict(&table.name, message));
-        }
-        let mut clause = format!(
-            "CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({})",
-            identifier(&key.name),
-            names(&key.columns),
-            identifier(&key.table),
-            names(&key.references)
-        );
-        for (event, action) in [("DELETE", key.on_delete), ("UPDATE", key.on_update)] {
-            clause.extend(action.map(|action| format!(" ON {event} {}", action.as_sql())));
-        }
-        clauses.push(clause);
+        clauses.push(foreign_key(table, key)?);
     }
     for check in table.checks.iter().filter(|check| check.enforced) {
         let name = check.name.as_ref().map(|name| format!("CONSTRAINT {} ", identifier(name)));
@@ -119,6 +106,30 @@ pub(crate) fn clauses(table: &Table) -> Result<Vec<String>, Error> {
         clauses.push(format!("{}CHECK ({condition})", name.unwrap_or_default()));
     }
     Ok(clauses)
+}
+
+fn quoted_list(names: &[String]) -> String {
+    names.iter().map(|name| identifier(name)).collect::<Vec<_>>().join(", ")
+}
+
+fn foreign_key(table: &Table, key: &ForeignKey) -> Result<String, Error> {
+    if key.database.is_some() {
+        let message = format!("SQLite cannot refer to another database, as `{}` does", key.name);
+        return Err(conflict(&table.name, message));
+    }
+    let mut clause = format!(
+        "CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({})",
+        identifier(&key.name),
+        quoted_list(&key.columns),
+        identifier(&key.table),
+        quoted_list(&key.references)
+    );
+    for (event, action) in [("DELETE", key.on_delete), ("UPDATE", key.on_update)] {
+        if let Some(action) = action {
+            clause += &format!(" ON {event} {}", action.as_sql());
+        }
+    }
+    Ok(clause)
 }
 
 pub(crate) fn create_table(name: &str, clauses: &[String], has_rowids: bool) -> String {
@@ -133,6 +144,7 @@ fn column(table: &Table, column: &Column) -> Result<String, Error> {
         let message = format!("SQLite has no type `{ty}` for the column `{}`", column.name);
         return Err(conflict(&table.name, message));
     }
+
     let mut sql = format!("{name} {} {}", storage(ty), type_comment(ty));
     if column.auto_increment {
         sql += " PRIMARY KEY AUTOINCREMENT";
@@ -145,24 +157,28 @@ fn column(table: &Table, column: &Column) -> Result<String, Error> {
         sql +=
             &format!(" AS ({}) {kind}", computed(ty, &expression(table, &generated.expression)?));
     } else if let Some(default) = &column.default {
-        let value = match default {
-            DefaultValue::Literal(text) => literal(ty, text),
-            DefaultValue::Bits(bits) => bits.to_string(),
-            DefaultValue::Bytes(bytes) if storage(ty) == "INTEGER" => {
-                format!("0x0{}", hex::encode(bytes))
-            }
-            DefaultValue::Bytes(bytes) => {
-                format!("(CAST(x'{}' AS {}))", hex::encode(bytes), storage(ty))
-            }
-            DefaultValue::CurrentTimestamp(_) => format!("({})", computed(ty, "'now'")),
-            DefaultValue::Expression(sql) => {
-                format!("({})", computed(ty, &expression(table, sql)?))
-            }
-        };
-        sql += &format!(" DEFAULT {value}");
+        sql += &format!(" DEFAULT {}", default_value(table, ty, default)?);
     }
-    sql.extend(fits(ty, &name).map(|condition| format!(" CHECK ({condition})")));
+    if let Some(condition) = fits(ty, &name) {
+        sql += &format!(" CHECK ({condition})");
+    }
     Ok(sql)
+}
+
+/// Writes a default in the stored form of a type.
+fn default_value(table: &Table, ty: &ColumnType, default: &DefaultValue) -> Result<String, Error> {
+    Ok(match default {
+        DefaultValue::Literal(text) => literal(ty, text),
+        DefaultValue::Bits(bits) => bits.to_string(),
+        DefaultValue::Bytes(bytes) if storage(ty) == "INTEGER" => {
+            format!("0x0{}", hex::encode(bytes))
+        }
+        DefaultValue::Bytes(bytes) => {
+            format!("(CAST(x'{}' AS {}))", hex::encode(bytes), storage(ty))
+        }
+        DefaultValue::CurrentTimestamp(_) => format!("({})", computed(ty, "'now'")),
+        DefaultValue::Expression(sql) => format!("({})", computed(ty, &expression(table, sql)?)),
+    })
 }
 
 /// Returns the clause that makes a column ignore case, or an empty text.
@@ -195,6 +211,7 @@ pub(crate) fn computed(ty: &ColumnType, sql: &str) -> String {
             format!("strftime('%Y-%m-%dT%H:%M:%S{}', {sql})", zone(ty))
         }
         ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) => {
+            // `%f` has three fractional digits, and 20 characters precede them.
             let length = 20 + digits;
             format!(
                 "substr(strftime('%Y-%m-%dT%H:%M:%f000', {sql}), 1, {length}) || '{}'",
@@ -208,6 +225,7 @@ pub(crate) fn computed(ty: &ColumnType, sql: &str) -> String {
 /// Writes a MySQL literal in the stored form of a type.
 pub(crate) fn literal(ty: &ColumnType, text: &str) -> String {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    // The fraction with its point, cut or padded to a number of digits.
     let fraction = |digits: u8| match usize::from(digits) {
         0 => String::new(),
         digits => format!(".{fraction:0<digits$.digits$}"),
@@ -219,10 +237,12 @@ pub(crate) fn literal(ty: &ColumnType, text: &str) -> String {
             string(&format!("{sign}{whole:0>1}{}", fraction(*scale)))
         }
         ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) => {
+            // A text that ends early, such as a date, is completed with zeros.
             let rest = "0000-00-00T00:00:00".get(whole.len()..).unwrap_or_default();
             string(&format!("{}{rest}{}{}", whole.replace(' ', "T"), fraction(*digits), zone(ty)))
         }
         ColumnType::Time(_) => {
+            // A time is stored in microseconds.
             let number = |text: &str| text.trim_matches(['-', '.']).parse::<i64>().unwrap_or(0);
             let parts = whole.split(':').zip([3600, 60, 1]);
             let seconds: i64 = parts.map(|(part, unit)| number(part) * unit).sum();

@@ -86,10 +86,12 @@ impl<'a> Definition<'a> {
 
     /// Parses the statement of a table with `count` columns.
     pub(crate) fn parse(sql: &'a str, count: usize) -> Self {
+        // The table's options follow its last parenthesis.
         let all = code(sql);
         let options = all.rsplit(|token| *token == ")").next().unwrap_or_default();
         let is_strict = has(options, &["STRICT"]);
         let has_rowids = !has(options, &["WITHOUT"]);
+
         let mut table = Self { sql, columns: Vec::new(), rules: Vec::new(), is_strict, has_rowids };
         for clause in clauses(sql) {
             if table.columns.len() < count {
@@ -108,12 +110,17 @@ impl<'a> Definition<'a> {
         table
     }
 
+    /// Parses the definition of a column. A rule in it is unmanaged unless this crate could have
+    /// written it.
     fn add_column(&mut self, clause: &[&'a str]) {
         let start = clause.iter().position(|token| !token.starts_with("/*")).unwrap_or_default();
         let [name, rest @ ..] = &clause[start..] else { return };
         let recorded = recorded_type(&clause[start..]).filter(|_| self.is_strict);
+        // This crate begins a definition with the name, the storage class and the recorded type.
         let mut own: Vec<_> = clause[start..].iter().copied().take(3).collect();
         let (type_name, rules) = split(self.sql, rest, true);
+
+        // If the type has a check, that is the first one. All further checks are unmanaged.
         let mut needs_check = recorded.as_ref().is_some_and(|ty| fits(ty, "").is_some());
         for mut rule in rules {
             rule.is_unmanaged |= recorded.is_none()
@@ -132,13 +139,16 @@ impl<'a> Definition<'a> {
             rule.columns = vec![key(name)];
             self.rules.push(rule);
         }
+
         let type_name = type_name.concat().to_ascii_uppercase();
         self.columns.push(StoredColumn { key: key(name), type_name, recorded, own });
     }
 
+    /// Parses the constraints of the table in one clause: SQLite needs no comma between them.
     fn add_constraints(&mut self, clause: &[&'a str]) {
         let is_own = self.is_own();
-        for mut rule in split(self.sql, clause, false).1 {
+        let (_, rules) = split(self.sql, clause, false);
+        for mut rule in rules {
             rule.is_unmanaged |= !is_own
                 || match rule.kind {
                     Kind::Check => false,
@@ -211,9 +221,12 @@ impl Rule<'_> {
 
     /// Returns a foreign key's action for `DELETE` or `UPDATE` in upper case, unless it has none.
     pub(crate) fn action(&self, event: &str) -> Option<String> {
-        let rest = &self.body[self.body.iter().position(|token| is(Some(token), &[event]))? + 1..];
+        let event_at = self.body.iter().position(|token| is(Some(token), &[event]))?;
+        let rest = &self.body[event_at + 1..];
         let words = if is(rest.first(), &["SET"]) { 2 } else { 1 };
-        Some(rest.get(..words)?.join(" ").to_ascii_uppercase()).filter(|action| action != "NO")
+        let action = rest.get(..words)?.join(" ").to_ascii_uppercase();
+        // `NO ACTION` is the same as none.
+        if action == "NO" { None } else { Some(action) }
     }
 
     /// Returns the condition of a check, independent of the quoting and case of names.
@@ -223,19 +236,18 @@ impl Rule<'_> {
     }
 }
 
-/// Splits tokens of `sql` into those before the first rule, and the rules.
+/// Splits tokens of `sql` into those before the first rule, and the rules. `inline` says that they
+/// are part of a column's definition.
 fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, Vec<Rule<'a>>) {
+    // Tokens are slices of `sql`, so their addresses give their order and their text.
+    let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
     let marker = clause.iter().find(|token| **token == KEPT).map(|token| token.as_ptr());
     let words: Vec<&str> =
         clause.iter().copied().filter(|token| !token.starts_with("/*")).collect();
-    let mut depth = 0;
-    let starts = (0..words.len()).filter(|&at| {
-        depth += i32::from(words[at] == "(") - i32::from(words[at] == ")");
-        depth == 0 && starts_rule(&words, at, inline)
-    });
-    let bounds: Vec<usize> = starts.chain([words.len()]).collect();
-    let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
+    let bounds = rule_bounds(&words, inline);
+
     let mut rules = Vec::<Rule<'_>>::new();
+    // The name from a `CONSTRAINT name`, which belongs to the next rule.
     let mut name = None;
     for body in bounds.windows(2).map(|bounds| &words[bounds[0]..bounds[1]]) {
         let first = body[0];
@@ -277,6 +289,22 @@ fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, V
     (words[..bounds[0]].to_vec(), rules)
 }
 
+/// Returns the position at which each rule starts, followed by the number of words.
+fn rule_bounds(words: &[&str], inline: bool) -> Vec<usize> {
+    let mut bounds = Vec::new();
+    let mut depth = 0;
+    for (at, &word) in words.iter().enumerate() {
+        depth += i32::from(word == "(") - i32::from(word == ")");
+        if depth == 0 && starts_rule(words, at, inline) {
+            bounds.push(at);
+        }
+    }
+    bounds.push(words.len());
+    bounds
+}
+
+/// Whether the word at `at` begins a rule. Some keywords also occur inside of one, as in
+/// `ON DELETE SET NULL`.
 fn starts_rule(words: &[&str], at: usize, inline: bool) -> bool {
     let before = words[..at].last();
     let after = words.get(at + 1);

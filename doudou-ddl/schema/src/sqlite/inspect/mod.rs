@@ -49,9 +49,11 @@ pub(super) async fn read(connection: &mut SqliteConnection) -> sqlx::Result<Cata
             _ => (actual.name, actual.sql) = (name, sql),
         }
     }
+
     let kinds = "SELECT name, type FROM pragma_table_list WHERE schema = 'main'";
     let kinds: Vec<(String, String)> = sqlx::query_as(kinds).fetch_all(&mut *connection).await?;
     for (name, kind) in kinds {
+        // SQLite's table of statistics exists only after an `ANALYZE`.
         if name == "sqlite_stat1" {
             let tables =
                 sqlx::query_scalar::<_, String>("SELECT DISTINCT lower(tbl) FROM sqlite_stat1");
@@ -60,6 +62,7 @@ pub(super) async fn read(connection: &mut SqliteConnection) -> sqlx::Result<Cata
             }
         }
         let Some(actual) = catalog.get_mut(&name.to_ascii_lowercase()) else { continue };
+        // The columns of a view or a virtual table are left out.
         if kind == "table" {
             let columns = "SELECT name, hidden > 1 FROM pragma_table_xinfo(?) ORDER BY cid";
             actual.columns = sqlx::query_as(columns).bind(name).fetch_all(&mut *connection).await?;

@@ -50,24 +50,21 @@ impl<'a> Dependents<'a> {
                 "virtual" => objects.push(Object::virtual_table(&actual.name, &actual.sql)),
                 _ => {}
             }
-            // A release removes its own triggers before their columns, and a rebuild renews
-            // those of a full-text index.
-            for (name, sql) in actual
-                .triggers
-                .iter()
-                .filter(|(name, _)| !name.starts_with("doudou_link_") && !name.contains(MARK))
-            {
-                objects.push(Object::new(
-                    "trigger",
-                    name,
-                    Kind::Trigger { table: key.clone() },
-                    sql,
-                ));
+            for (name, sql) in &actual.triggers {
+                // A release removes its own triggers before their columns, and a rebuild renews
+                // those of a full-text index.
+                if name.starts_with("doudou_link_") || name.contains(MARK) {
+                    continue;
+                }
+                let kind = Kind::Trigger { table: key.clone() };
+                objects.push(Object::new("trigger", name, kind, sql));
             }
         }
+
         let (mut unattached, objects): (Vec<_>, Vec<_>) =
             objects.into_iter().partition(|object| matches!(object.kind, Kind::Virtual { .. }));
         unattached.retain(|object| !object.has_module(&SHOWING));
+
         let mut users = HashMap::<_, Vec<_>>::new();
         for (at, object) in objects.iter().enumerate() {
             for name in object.relations() {
@@ -77,6 +74,7 @@ impl<'a> Dependents<'a> {
         Self { catalog, objects, users, unattached }
     }
 
+    /// Returns the objects that name a table or an index themselves.
     fn direct(&self, name: &str) -> impl Iterator<Item = &Object<'a>> {
         self.users
             .get(&name.to_ascii_lowercase())
@@ -124,11 +122,14 @@ impl<'a> Dependents<'a> {
         broken.map_or(Ok(()), |object| Err(refusal(table, object, &problem)))
     }
 
-    /// Checks that nothing needs these tables, but their own triggers.
+    /// Checks that nothing needs these tables, except the triggers that are dropped with them.
     pub(super) fn check_drops(&self, tables: &BTreeSet<&String>) -> Result<(), Error> {
         for table in tables {
-            let stays = |object: &&Object<'_>| !matches!(&object.kind, Kind::Trigger { table } if tables.contains(table));
-            if let Some(object) = self.direct(table).find(stays) {
+            let remaining = self.direct(table).find(|object| match &object.kind {
+                Kind::Trigger { table } => !tables.contains(table),
+                _ => true,
+            });
+            if let Some(object) = remaining {
                 return Err(conflict(
                     table,
                     format!("the {} uses it; drop that first", object.title),
@@ -156,52 +157,32 @@ impl<'a> Dependents<'a> {
         moved: Option<String>,
     ) -> Result<Vec<Change>, Error> {
         let (users, sources) = self.of(table);
-        let uses = |object: &Object<'_>, column: &str| object.uses(column, &sources, self.catalog);
-        let layout = |table: &Definition<'_>| -> Vec<_> {
-            let is_generated = |key| table.rule(key, definition::Kind::Generated).is_some();
-            table
-                .columns
-                .iter()
-                .map(|column| (column.key.clone(), is_generated(&column.key)))
-                .collect()
-        };
-        let itself = [table.to_ascii_lowercase()].into();
         let mut guards = Vec::new();
         for &object in &users {
-            let refuse = |problem: String| Err(refusal(table, object, &problem));
-            let uses_all = object.uses_layout(&sources);
-            let mut dropped = old.columns.iter().filter(|column| new.column(&column.key).is_none());
-            if let Some(column) = dropped.find(|column| uses(object, &column.key)) {
-                return refuse(format!("uses the column `{}`, which would be dropped", column.key));
+            if let Some(problem) = self.column_problem(object, table, &sources, old, new) {
+                return Err(refusal(table, object, &problem));
             }
-            if uses_all && layout(old) != layout(new) {
-                return refuse("relies on the number and order of the columns".to_owned());
-            }
-            for listed in object.inserts(&itself).flatten() {
-                let mut missing = new.required().filter(|column| !listed.contains(column));
-                if let Some(column) =
-                    missing.find(|column| !old.required().any(|old| old == *column))
-                {
-                    return refuse(format!("inserts rows without the required column `{column}`"));
-                }
-            }
+
+            // A full-text index doesn't compute with the values, but it has a copy of them.
             let is_index = matches!(object.kind, Kind::Index { .. });
+            let uses_all = object.uses_layout(&sources);
             let reads = |column: &&Converted<'_>| {
                 uses_all || object.interprets(&column.old.key, &sources, self.catalog)
             };
             for column in converted.iter().filter(reads) {
                 if !is_index && column.affects(&object.tokens) {
-                    return refuse(format!(
-                        "would treat `{}` differently as {}",
-                        column.old.key, column.ty
-                    ));
+                    let problem =
+                        format!("would treat `{}` differently as {}", column.old.key, column.ty);
+                    return Err(refusal(table, object, &problem));
                 }
                 guards.extend(column.guard(Attached(&object.title), is_index));
             }
         }
+
         if let Some(moved) = moved {
-            let by_rowid =
-                users.into_iter().filter(|object| ROWID.iter().any(|name| uses(object, name)));
+            let by_rowid = users.into_iter().filter(|object| {
+                ROWID.iter().any(|name| object.uses(name, &sources, self.catalog))
+            });
             for object in by_rowid.chain(&self.unattached) {
                 let reason = "it may refer to the rowids of this table; drop it for this sync";
                 let at_stake = rows_where(table, &moved, "rows whose rowid would change");
@@ -210,4 +191,43 @@ impl<'a> Dependents<'a> {
         }
         Ok(guards)
     }
+
+    /// Returns the way in which dropped, moved or newly required columns would break an object.
+    fn column_problem(
+        &self,
+        object: &Object<'_>,
+        table: &str,
+        sources: &Sources,
+        old: &Definition<'_>,
+        new: &Definition<'_>,
+    ) -> Option<String> {
+        let mut dropped = old.columns.iter().filter(|column| new.column(&column.key).is_none());
+        if let Some(column) = dropped.find(|column| object.uses(&column.key, sources, self.catalog))
+        {
+            return Some(format!("uses the column `{}`, which would be dropped", column.key));
+        }
+        if object.uses_layout(sources) && layout(old) != layout(new) {
+            return Some("relies on the number and order of the columns".to_owned());
+        }
+
+        let itself = Sources::from([table.to_ascii_lowercase()]);
+        for listed in object.inserts(&itself).flatten() {
+            let mut missing = new.required().filter(|column| !listed.contains(column));
+            if let Some(column) = missing.find(|column| !old.required().any(|old| old == *column)) {
+                return Some(format!("inserts rows without the required column `{column}`"));
+            }
+        }
+        None
+    }
+}
+
+/// Returns the name of each column, and whether it is generated. An `INSERT` without a column list
+/// skips the generated ones.
+fn layout(table: &Definition<'_>) -> Vec<(String, bool)> {
+    let mut layout = Vec::new();
+    for column in &table.columns {
+        let is_generated = table.rule(&column.key, definition::Kind::Generated).is_some();
+        layout.push((column.key.clone(), is_generated));
+    }
+    layout
 }

@@ -48,6 +48,7 @@ impl<'a> Object<'a> {
         }
     }
 
+    /// Reads a `CREATE VIRTUAL TABLE name USING module(column, option = value, …)`.
     pub(super) fn virtual_table(name: &str, sql: &'a str) -> Self {
         let tokens = code(sql);
         let module = tokens.iter().skip_while(|token| !is(Some(token), &["USING"])).nth(1);
@@ -58,6 +59,7 @@ impl<'a> Object<'a> {
             let found = options.iter().find(|option| is(option.first(), &[name]))?;
             found.get(2).copied().map(key).filter(|value| !value.is_empty())
         };
+
         let (title, kind) = match (&*module, option("content")) {
             ("fts4" | "fts5", Some(content)) => {
                 let mut columns: Vec<_> =
@@ -91,6 +93,7 @@ impl<'a> Object<'a> {
     /// Returns the header and the statements of a trigger, or the statement of a view.
     fn statements(&self) -> impl Iterator<Item = &[&'a str]> {
         let is_trigger = matches!(self.kind, Kind::Trigger { .. });
+        // `BEGIN` alone could be a name, so the keyword of a statement must follow.
         let starts = |at: usize| {
             is(self.tokens.get(at), &["BEGIN"])
                 && is(
@@ -110,12 +113,15 @@ impl<'a> Object<'a> {
 
     /// Like [`uses`](Self::uses), but only where the stored form of the values matters.
     pub(super) fn interprets(&self, column: &str, sources: &Sources, catalog: &Catalog) -> bool {
+        // A view that only passes a column on shows whatever form that has.
         let shows = matches!(self.kind, Kind::View) && !is_positional(&self.tokens);
         self.names(column, sources, catalog, |tokens, at| {
             !(is_null_test(tokens, at) || shows && is_selected(tokens, at))
         })
     }
 
+    /// Whether it names a column of the sources at a place that `counts` accepts. That gets the tokens
+    /// of a statement, and the position of the name.
     fn names(
         &self,
         column: &str,
@@ -139,6 +145,7 @@ impl<'a> Object<'a> {
             found.any(|at| match &tokens[..at] {
                 [.., row, "."] if is(Some(row), &["NEW", "OLD"]) => is_on_source,
                 [.., table, "."] => in_scope && !is_other(tokens, &key(table), sources, catalog),
+                // A name after `AS` is an alias.
                 before => in_scope && !is(before.last(), &["AS"]),
             })
         })
@@ -165,8 +172,10 @@ impl<'a> Object<'a> {
         let found = (1..tokens.len())
             .filter(|&at| is(tokens.get(at - 1), &["INTO"]) && tables.contains(&key(tokens[at])));
         found.map(|at| {
-            let rest = &tokens[at + if is(tokens.get(at + 1), &["AS"]) { 3 } else { 1 }..];
-            is(rest.first(), &["("]).then(|| names(rest))
+            // Skip the table's name, and `AS` with its alias.
+            let skipped = if is(tokens.get(at + 1), &["AS"]) { 3 } else { 1 };
+            let rest = &tokens[at + skipped..];
+            if is(rest.first(), &["("]) { Some(names(rest)) } else { None }
         })
     }
 }
@@ -176,17 +185,21 @@ fn relations(tokens: &[&str]) -> Vec<String> {
     // For each open parenthesis, whether a comma continues a list of tables.
     let mut in_from = vec![false];
     let mut found = Vec::new();
-    let mut expected = false;
+    // Whether the grammar allows a table or an index at the next token.
+    let mut expects_name = false;
     for (at, token) in tokens.iter().enumerate() {
         let upper = token.to_ascii_uppercase();
-        // A schema name precedes the table.
-        if expected && (is(tokens.get(at + 1), &["."]) || upper == ".") {
-            continue;
+        if expects_name {
+            // A schema name precedes the table.
+            if is(tokens.get(at + 1), &["."]) || upper == "." {
+                continue;
+            }
+            found.push(key(token));
         }
-        found.extend(expected.then(|| key(token)));
-        let list = in_from.last().is_some_and(|is_in_from| *is_in_from);
+
+        let is_in_table_list = in_from.last() == Some(&true);
         match &*upper {
-            "(" => in_from.push(expected),
+            "(" => in_from.push(expects_name),
             ")" => drop(in_from.pop()),
             "FROM" | "SELECT" | "WHERE" | "GROUP" | "ORDER" | "LIMIT" | "VALUES" | "SET" => {
                 in_from.pop();
@@ -194,14 +207,16 @@ fn relations(tokens: &[&str]) -> Vec<String> {
             }
             _ => {}
         }
-        expected = match &*upper {
+
+        expects_name = match &*upper {
             "FROM" | "JOIN" | "INTO" | "UPDATE" => true,
+            // `x IN table`
             "IN" => !is(tokens.get(at + 1), &["("]),
             "BY" => is(tokens[..at].last(), &["INDEXED"]),
-            "," => list,
-            "(" => expected,
+            "," => is_in_table_list,
+            "(" => expects_name,
             // `UPDATE OR IGNORE table`
-            _ => expected && (upper == "OR" || is(tokens[..at].last(), &["OR"])),
+            _ => expects_name && (upper == "OR" || is(tokens[..at].last(), &["OR"])),
         };
     }
     found
@@ -211,8 +226,9 @@ fn names_any(tokens: &[&str], sources: &Sources) -> bool {
     relations(tokens).iter().any(|name| sources.contains(name))
 }
 
-/// Whether a qualifier is the name or alias of a table that is no source, and of no source.
+/// Whether a qualifier, as in `qualifier.column`, certainly stands for other tables than the sources.
 fn is_other(tokens: &[&str], qualifier: &str, sources: &Sources, catalog: &Catalog) -> bool {
+    // It may be a table's name, or an alias that follows one, with or without `AS`.
     let aliases =
         (1..tokens.len()).filter(|at| column_at(tokens, *at).as_deref() == Some(qualifier));
     let tables =
@@ -235,15 +251,18 @@ fn has_star(tokens: &[&str]) -> bool {
 fn is_positional(view: &[&str]) -> bool {
     let is_number = |token: &str| token.starts_with(|c: char| c.is_ascii_digit());
     let sorting = view.iter().position(|token| is(Some(token), &["BY"])).unwrap_or(view.len());
-    has(view, &["UNION", "INTERSECT", "EXCEPT"])
-        || is(view.get(3), &["("])
-        || view[sorting..]
-            .windows(2)
-            .any(|pair| is(pair.first(), &["BY", ","]) && is_number(pair[1]))
+    let is_compound = has(view, &["UNION", "INTERSECT", "EXCEPT"]);
+    // `CREATE VIEW name (a, b)`
+    let has_column_list = is(view.get(3), &["("]);
+    // `ORDER BY 1` or `GROUP BY a, 2`
+    let sorts_by_number =
+        view[sorting..].windows(2).any(|pair| is(pair.first(), &["BY", ","]) && is_number(pair[1]));
+    is_compound || has_column_list || sorts_by_number
 }
 
 /// Whether the column at `at` is an item of a view's result, under its own name.
 fn is_selected(view: &[&str], at: usize) -> bool {
+    // The tokens before the column, without its qualifier.
     let before = match &view[..at] {
         [before @ .., _, "."] | before => before,
     };

@@ -35,15 +35,16 @@ pub(crate) fn row_beyond(table: &str, rows: u64) -> String {
 
 /// Names the changes of a statement, without the safe ones if there are others.
 fn causes(statement: &Statement) -> String {
-    let least = statement.risk().min(Risk::Rebuild);
+    let least_risk = statement.risk().min(Risk::Rebuild);
     let mut causes = Vec::new();
-    for change in statement.changes.iter().filter(|change| change.risk >= least) {
+    for change in statement.changes.iter().filter(|change| change.risk >= least_risk) {
         let verb = match change.sign() {
             Sign::Add => "adding",
             Sign::Change => "changing",
             Sign::Remove => "dropping",
         };
         match change.object() {
+            // The copy of the rows is the work, and not its cause.
             Object::Rows => {}
             Object::Column(name) => causes.push(format!("{verb} `{name}`")),
             object => causes.push(format!("{verb} the {object}")),

@@ -114,6 +114,8 @@ impl fmt::Display for Cost {
             }
             write!(f, "blocks {blocked}; ")?;
         }
+
+        // The plain form ends with the work. The detailed one goes on to the transaction.
         if !self.is_detailed {
             f.write_str(match self.work {
                 Work::None => "no scan or copy",
@@ -125,6 +127,7 @@ impl fmt::Display for Cost {
             }
             return f.write_str(if self.is_estimate { " (an estimate)" } else { "" });
         }
+
         match self.work {
             Work::None => {}
             Work::Scan => f.write_str("scans the table; ")?,

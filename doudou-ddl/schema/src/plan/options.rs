@@ -103,16 +103,15 @@ impl Options {
         let mut options = self.clone();
         for table in tables {
             for column in &table.columns {
-                if column.sql_type.is_some()
+                let may_read_less = column.sql_type.is_some()
                     || !column.renamed_labels.is_empty()
                     || matches!(
                         column.ty,
                         Address | Int { bits: 8, unsigned: false } | Json | List(_) | Time | Uuid
-                    )
-                {
-                    options
-                        .fields
-                        .insert((table.name.clone(), column.name.clone()), column.clone());
+                    );
+                if may_read_less {
+                    let key = (table.name.clone(), column.name.clone());
+                    options.fields.insert(key, column.clone());
                 }
             }
         }

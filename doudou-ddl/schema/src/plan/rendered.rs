@@ -142,8 +142,10 @@ impl super::Change {
     #[must_use]
     pub fn render(&self) -> Change {
         // A confirmed plan is compared by its reasons, so they must not depend on a count.
-        let value = self.invention().filter(|_| self.sign() == Sign::Add);
-        let value = value.map(|value| format!("; {value}")).unwrap_or_default();
+        let value = match self.invention() {
+            Some(invention) if self.sign() == Sign::Add => format!("; {invention}"),
+            _ => String::new(),
+        };
         Change {
             sign: self.sign(),
             object: self.object().to_string(),

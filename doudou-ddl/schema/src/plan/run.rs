@@ -152,8 +152,8 @@ pub trait Progress: Send {
     }
 }
 
-/// Once the flag is set, calls `cancel` twice a second until the future is dropped. A statement may be
-/// between two attempts at the first call.
+/// Once the flag is set, calls `cancel` twice a second until the future is dropped. One call isn't
+/// enough, because it may come between two attempts of a statement.
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) async fn cancel_on<F: Future>(
     flag: Option<Arc<AtomicBool>>,

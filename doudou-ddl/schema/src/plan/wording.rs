@@ -49,13 +49,12 @@ impl Change {
     /// Formats the change as `object: edit`, with its invented value and its hint.
     #[must_use]
     pub fn title(&self) -> String {
-        // This edit names the value itself.
-        let value = self.invention().filter(|_| !matches!(self.edit, Edit::NotNull { .. }));
-        format!(
-            "{self}{}{}",
-            value.map(|invention| format!("; {invention}")).unwrap_or_default(),
-            self.hint
-        )
+        // The text of this edit has the value already.
+        let edit_names_value = matches!(self.edit, Edit::NotNull { .. });
+        match self.invention() {
+            Some(invention) if !edit_names_value => format!("{self}; {invention}{}", self.hint),
+            _ => format!("{self}{}", self.hint),
+        }
     }
 
     /// Names the value that the change invents for existing rows, if it does.
@@ -177,15 +176,26 @@ impl fmt::Display for Cause {
 }
 
 impl Cause {
-    /// Recovers the variant from its text, for the advice of the released change, which has no more.
+    /// Recovers the variant from its text. The released change has only that text, and its advice
+    /// depends on the variant. The names in `Dependents` and `Mentions` aren't recovered.
     pub(super) fn read(text: &str) -> Self {
         if let Some((inner, column)) = text.split_once(AFTER_ADDING) {
             return Self::after_adding(Self::read(inner), column);
         }
-        let plain = [Self::Computed, Self::Inconvertible, Self::NoValue, Self::Unalterable];
-        let mut all = plain.into_iter().chain([Self::Dependents(vec![]), Self::Mentions(vec![])]);
-        all.find(|cause| text.starts_with(cause.to_string().trim_end_matches(')')))
-            .unwrap_or_else(|| text.into())
+
+        let candidates = [
+            Self::Computed,
+            Self::Inconvertible,
+            Self::NoValue,
+            Self::Unalterable,
+            Self::Dependents(Vec::new()),
+            Self::Mentions(Vec::new()),
+        ];
+        // Without its `)`, the text of an empty list is the start of that of any list.
+        let found = candidates
+            .into_iter()
+            .find(|cause| text.starts_with(cause.to_string().trim_end_matches(')')));
+        found.unwrap_or_else(|| text.into())
     }
 }
 
@@ -205,14 +215,20 @@ pub(super) const SUCH_AS: &str = ", such as ";
 /// shows the start and the end.
 #[cfg(feature = "connect")]
 pub(crate) fn example(values: &str) -> String {
-    const PART: usize = 20;
-    let show = |value: &str| {
-        let letters: Vec<_> = value.chars().collect();
-        if letters.len() <= 3 * PART {
-            return format!("{value:?}");
-        }
-        let ends = [&letters[..PART], &letters[letters.len() - PART..]].map(String::from_iter);
-        format!("{:?} ({} characters)", ends.join("…"), letters.len())
-    };
-    format!("{SUCH_AS}{}", values.splitn(2, ARROW).map(show).collect::<Vec<_>>().join(" → "))
+    let shown: Vec<_> = values.splitn(2, ARROW).map(abbreviated).collect();
+    format!("{SUCH_AS}{}", shown.join(" → "))
+}
+
+/// Returns a value in quotes. A long one loses its middle, and is followed by its length.
+#[cfg(feature = "connect")]
+fn abbreviated(value: &str) -> String {
+    const END_LENGTH: usize = 20;
+    let letters: Vec<_> = value.chars().collect();
+    if letters.len() <= 3 * END_LENGTH {
+        return format!("{value:?}");
+    }
+    let start: String = letters[..END_LENGTH].iter().collect();
+    let end: String = letters[letters.len() - END_LENGTH..].iter().collect();
+    let shortened = format!("{start}…{end}");
+    format!("{shortened:?} ({} characters)", letters.len())
 }

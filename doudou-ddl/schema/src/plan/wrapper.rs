@@ -22,22 +22,24 @@ impl Wrapper {
     /// A placeholder is missing or unknown.
     pub fn new(words: Vec<String>) -> Result<Self, Error> {
         let wrapper = Self { min_size: 0, words };
-        let is_name = |name: &&str| {
-            !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphabetic())
-        };
+
+        // Once the known placeholders are removed, any word in braces is an unknown one.
         let rest = wrapper.arguments([""; 7]).join(" ");
-        let mut names = rest.split('{').skip(1).filter_map(|text| Some(text.split_once('}')?.0));
-        let missing = PLACEHOLDERS[..3].iter().find(|name| !wrapper.mentions(name));
-        Err(Error::Options(match (names.find(is_name), missing) {
-            (Some("PASSWORD"), _) => {
+        if let Some(name) = first_placeholder(&rest) {
+            let message = if name == "PASSWORD" {
                 "other users can see arguments, so there is no {PASSWORD}: the tool gets the \
                 password in the variable MYSQL_PWD"
                     .to_owned()
-            }
-            (Some(name), _) => format!("{{{name}}} is unknown: use {}", PLACEHOLDERS.join(", ")),
-            (None, Some(name)) => format!("the command lacks {name}"),
-            (None, None) => return Ok(wrapper),
-        }))
+            } else {
+                format!("{{{name}}} is unknown: use {}", PLACEHOLDERS.join(", "))
+            };
+            return Err(Error::Options(message));
+        }
+
+        if let Some(name) = PLACEHOLDERS[..3].iter().find(|name| !wrapper.mentions(name)) {
+            return Err(Error::Options(format!("the command lacks {name}")));
+        }
+        Ok(wrapper)
     }
 
     pub(crate) fn mentions(&self, text: &str) -> bool {
@@ -46,12 +48,33 @@ impl Wrapper {
 
     /// Returns the words with the values of [`PLACEHOLDERS`]. A value is never split or expanded again.
     pub(crate) fn arguments(&self, values: [&str; 7]) -> Vec<String> {
-        let expand = |piece: &str| {
-            let mut all = PLACEHOLDERS.iter().zip(values);
-            let expanded =
-                all.find_map(|(name, value)| Some([piece.strip_suffix(name)?, value].concat()));
-            expanded.unwrap_or_else(|| piece.to_owned())
-        };
-        self.words.iter().map(|word| word.split_inclusive('}').map(expand).collect()).collect()
+        self.words.iter().map(|word| expand(word, &values)).collect()
     }
+}
+
+/// Returns the first word of `text` that stands in braces and has only letters.
+fn first_placeholder(text: &str) -> Option<&str> {
+    for after_brace in text.split('{').skip(1) {
+        if let Some((name, _)) = after_brace.split_once('}')
+            && !name.is_empty()
+            && name.chars().all(|letter| letter.is_ascii_alphabetic())
+        {
+            return Some(name);
+        }
+    }
+    None
+}
+
+/// Replaces the [`PLACEHOLDERS`] in a word by their `values`.
+fn expand(word: &str, values: &[&str; 7]) -> String {
+    let mut expanded = String::new();
+    // Each piece has at most one placeholder, which is its end.
+    for piece in word.split_inclusive('}') {
+        let replaced = PLACEHOLDERS
+            .iter()
+            .zip(values)
+            .find_map(|(name, value)| Some([piece.strip_suffix(*name)?, *value].concat()));
+        expanded.push_str(replaced.as_deref().unwrap_or(piece));
+    }
+    expanded
 }

@@ -59,28 +59,38 @@ impl Release {
         if !self.is_recorded() || !records.has_versions {
             return Ok(());
         }
-        if let Some(predecessor) =
-            self.predecessor(&survey.facts).filter(|_| !survey.differences().is_empty())
+
+        // An earlier program that didn't record itself gets a record, so that later syncs also keep
+        // the tables that it needs.
+        if !survey.differences().is_empty()
+            && let Some(predecessor) = self.predecessor(&survey.facts)
         {
             store::add_version(connection, &predecessor, Some(self.window())).await?;
         }
+
         // With `ignores_versions`, mark the versions that block a change as gone. They count as
         // running again after their next heartbeat.
         let overridden = self.overridden(survey);
-        for id in overridden.iter().flat_map(|change| change.verdict.ids()).collect::<BTreeSet<_>>()
-        {
+        let blocking_ids: BTreeSet<_> =
+            overridden.iter().flat_map(|change| change.verdict.ids()).collect();
+        for id in blocking_ids {
             store::mark_gone(connection, id).await?;
         }
-        if records.version(&self.version.id).is_none() || self.role == Role::Command {
+
+        // A service writes its record once, and the command on each run.
+        let is_command = self.role == Role::Command;
+        if !is_command && records.version(&self.version.id).is_some() {
+            return Ok(());
+        }
+        if let Err(error) = store::add_version(connection, &self.version, None).await {
             // Instances that start without the lock may add their version at the same time.
-            if let Err(error) = store::add_version(connection, &self.version, None).await
-                && (self.role == Role::Command
-                    || !store::has_version(connection, &self.version.id).await?)
-            {
+            let is_added_by_other =
+                !is_command && store::has_version(connection, &self.version.id).await?;
+            if !is_added_by_other {
                 return Err(error);
             }
-            store::forget_oldest(connection, records, &self.version.service).await?;
         }
+        store::forget_oldest(connection, records, &self.version.service).await?;
         Ok(())
     }
 
@@ -96,6 +106,8 @@ impl Release {
         let dialect = connection.dialect();
         let own = dialect.string(&self.version.id);
         let query = format!("SELECT id, number, seen_at, needed_until, definition FROM {VERSIONS}");
+
+        // The first statement deletes this version's record, or restores it if it exists already.
         let mut undo = vec![format!("DELETE FROM {VERSIONS} WHERE id = {own}")];
         for row in connection.query("reading the recorded versions", &query).await? {
             let [id, number, seen_at, until, tables] =
@@ -107,6 +119,7 @@ impl Release {
                     dialect.string(tables)
                 );
             } else if self.settings.ignores_versions {
+                // Give a version its deadline back, if `record` has marked it as gone.
                 undo.push(format!(
                     "UPDATE {VERSIONS} SET needed_until = {until} WHERE id = {} AND needed_until = 0",
                     dialect.string(id)
@@ -134,10 +147,14 @@ impl Release {
             if let Some(used) = version.tables.of_mut(own)
                 && let Some(now) = unsettled(facts, own)
             {
-                used.unsettled =
-                    Some(used.unsettled.as_ref().map(|before| before & &now).unwrap_or(now));
+                // A part that has matched once never counts as unsettled again.
+                used.unsettled = Some(match &used.unsettled {
+                    Some(before) => before.intersection(&now).cloned().collect(),
+                    None => now,
+                });
             }
         }
+
         if version.tables.all() == stored.tables.all() {
             return Ok(());
         }
@@ -151,11 +168,8 @@ impl Release {
     /// A query fails.
     pub async fn mark_running(&self, connection: &mut Connection) -> Result<(), Error> {
         if store::has_version(connection, &self.version.id).await? {
-            return store::write(
-                connection,
-                store::heartbeat(connection.dialect(), &self.version.id, self.window()),
-            )
-            .await;
+            let heartbeat = store::heartbeat(connection.dialect(), &self.version.id, self.window());
+            return store::write(connection, heartbeat).await;
         }
         store::prepare(connection, true).await?;
         store::add_version(connection, &self.version, Some(self.window())).await

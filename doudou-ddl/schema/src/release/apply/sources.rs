@@ -4,7 +4,7 @@
 //! passed that row, the write would be lost with the source. So the rows are compared first.
 
 use crate::Connection;
-use crate::declared::{Table, Type};
+use crate::declared::{Column, Table, Type};
 use crate::dialect::trigger::Filling;
 use crate::plan::{Allow, Change, Edit, Error, Object, Progress};
 use crate::release::model::expression::{is_volatile, mentions};
@@ -26,36 +26,31 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let Action::Fill(Filling { value, removed, .. }) = &task.action else { return Ok(true) };
+        // This concerns only the command. A backfill with a trigger misses no write.
+        if self.role != Role::Command || task.transition.has_trigger {
+            return Ok(true);
+        }
+
         let naming = connection.naming();
         let dropped = removed.iter().find(|name| {
             let change = Change::new(Object::Column(name), Edit::Drop(String::new()));
             allow.contains(&Allow::Drop) || self.allows_drop(&naming, &task.key, &change)
         });
-        let Some(source) =
-            dropped.filter(|_| self.role == Role::Command && !task.transition.has_trigger)
-        else {
-            return Ok(true);
-        };
-        // Other types may round or respell a value, so a difference there only gets a warning.
-        let is_exact = table.column(&value.column).is_some_and(|column| {
-            matches!(column.ty, Type::Int { .. })
-                || column.ty == Type::Text
-                    && column
-                        .sql_type
-                        .as_ref()
-                        .is_none_or(|sql| mentions(sql, "varchar") || mentions(sql, "text"))
-        });
+        let Some(source) = dropped else { return Ok(true) };
+
+        // A difference proves a missed write only if the `fill` gives the same result each time,
+        // and its column stores that result exactly. In other columns it only gets a warning.
+        let is_comparable =
+            table.column(&value.column).is_some_and(stores_exactly) && !is_volatile(&value.sql);
         let mut missed = 0;
-        if is_exact
-            && !is_volatile(&value.sql)
-            && !allow.contains(&Allow::DataLoss)
-            && !progress.interrupted()
-        {
+        if is_comparable && !allow.contains(&Allow::DataLoss) && !progress.interrupted() {
             missed = count_differing(connection, table, value).await?;
         }
         if missed == 0 && !progress.interrupted() {
             return Ok(true);
         }
+
+        // Record the backfill as unfinished again.
         store::add_transition(connection, &task.transition).await?;
         if missed == 0 {
             return Ok(false);
@@ -66,5 +61,15 @@ impl Release {
              again, or pass --allow-data-loss, which a `fill` with changing results also needs",
             value.column
         )))
+    }
+}
+
+/// Whether a column is an integer or a text of variable length. Other types may round or respell a
+/// value.
+fn stores_exactly(column: &Column) -> bool {
+    match (&column.ty, &column.sql_type) {
+        (Type::Int { .. }, _) | (Type::Text, None) => true,
+        (Type::Text, Some(sql)) => mentions(sql, "varchar") || mentions(sql, "text"),
+        _ => false,
     }
 }

@@ -21,7 +21,7 @@ pub(super) async fn wrong_zone(Review { connection, pass, .. }: Review<'_>) -> F
     Ok(findings.collect())
 }
 
-/// Finds those that convert a clock which is already replaced by that of the declared zone.
+/// Finds the formulas that convert a clock which is already replaced by that of the declared zone.
 pub(super) async fn double_shift(Review { connection, pass, .. }: Review<'_>) -> Findings {
     let findings = formulas(&pass.survey).filter_map(|(task, Formula { column, sql, .. })| {
         let text = format!("fill `{column}`: {}", connection.double_shift(sql)?);
@@ -30,12 +30,13 @@ pub(super) async fn double_shift(Review { connection, pass, .. }: Review<'_>) ->
     Ok(findings.collect())
 }
 
-/// Finds those that are wrong for the rows of a writer in another zone.
+/// Finds the formulas that are wrong for the rows of a writer in another zone.
 pub(super) async fn writers_zone(Review { connection, pass, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
     for (task, Formula { column, sql, .. }) in formulas(&pass.survey) {
         let field = pass.survey.planned(&task.key).and_then(|table| table.column(column));
         let is_instant = field.is_some_and(|field| field.ty == Type::Instant);
+        // A wrong conversion has its own finding, from `wrong_zone`.
         if task.transition.has_trigger
             && connection.wrong_conversion(sql).is_none()
             && connection.follows_writers_zone(is_instant)

@@ -56,7 +56,11 @@ pub(super) async fn collations(Review { pass, changed_tables, .. }: Review<'_>) 
 pub(super) async fn renamed(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
     let facts = &pass.survey.facts;
-    for changed_table in changed_tables.iter().filter(|_| facts.is_shallow) {
+    if !facts.is_shallow {
+        return Ok(findings);
+    }
+
+    for changed_table in changed_tables {
         let (Some(actual), Some(planned)) = (&changed_table.actual, &changed_table.planned) else {
             continue;
         };

@@ -4,14 +4,13 @@ use super::{Findings, Review};
 use crate::declared::TableName;
 use crate::declared::names::same_name;
 use crate::is_required;
-
 use crate::plan::Object;
 use crate::release::Mode;
 use crate::release::model::finding::Finding;
 use crate::release::model::usage::former_names;
 
-/// Finds the first such table that the change of an own table would reach, through a foreign key or
-/// a shared type.
+/// Finds the first external table that the change of an own table would reach, through a foreign
+/// key or a shared type.
 pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
     if release.settings.external_tables.is_empty() {
         return Ok(Vec::new());
@@ -33,28 +32,32 @@ pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>
     Ok(table.into_iter().map(|table| Finding::of_table(table, text)).collect())
 }
 
-/// Finds the entries that name nothing. The table that was meant would be migrated.
+/// Finds the entries of `external-tables` that name nothing. After a typing error there, the table
+/// that was meant would be migrated.
 pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> Findings {
     let naming = connection.naming();
-    let names = |pattern: &String, table: &str| {
-        naming.is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
+    let is_named_by = |entry: &String, table: &str| {
+        naming.is_listed(std::slice::from_ref(entry), &release.options.prefix, table)
     };
+
+    // Remove the entries that name a struct first, because that needs no query.
     let mut entries: Vec<_> =
         release.settings.external_tables.iter().filter(|entry| !entry.contains('*')).collect();
     for own in release.tables() {
         for table in former_names(own).chain([own.full_name().to_string()]) {
-            entries.retain(|entry| !names(entry, &table));
+            entries.retain(|entry| !is_named_by(entry, &table));
         }
     }
     if entries.is_empty() || release.settings.mode == Mode::Off {
         return Ok(Vec::new());
     }
     for table in connection.table_names().await? {
-        entries.retain(|entry| !names(entry, &table));
+        entries.retain(|entry| !is_named_by(entry, &table));
     }
+
     let mut findings = Vec::new();
     for entry in entries {
-        // That list lacks views, and foreign or virtual tables.
+        // `table_names` lacks views, and foreign or virtual tables.
         if !connection.exists(&TableName { namespace: None, name: entry.clone() }).await? {
             findings.push(Finding::of_sync(format!(
                 "`external-tables` in Cargo.toml has `{entry}`, which names no struct and no table \

@@ -13,12 +13,12 @@ pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Revie
     let survey = &pass.survey;
     let dialect = connection.dialect();
     for task in &survey.bridge.tasks {
-        let planned = survey
-            .planned(&task.key)
-            .filter(|_| matches!(task.action, Action::Copy | Action::Fill(_)));
-        let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
+        if !matches!(task.action, Action::Copy | Action::Fill(_)) {
             continue;
-        };
+        }
+        let Some(planned) = survey.planned(&task.key) else { continue };
+        let Some(actual) = survey.facts.table_of(planned) else { continue };
+
         let table = actual.full_name();
         let column = &task.transition.target;
         let triggers = release.fired(connection, &table, column).await?;
@@ -35,6 +35,8 @@ pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Revie
         } else {
             continue;
         };
+
+        // No trigger fires if the backfill has no row to update.
         let has_values = task.transition.is_fill() && actual.column(column).is_some();
         let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
         let any_row = format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));

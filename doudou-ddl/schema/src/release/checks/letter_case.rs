@@ -30,11 +30,15 @@ pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) 
         if declared.contains(&key) || is_of_other_service(release, &pass.survey, &key) {
             continue;
         }
-        let mut own_keys = naming.former(own).chain([naming.of(own)]);
-        let text = if !own_keys.any(|own| existing_keys.contains(&own)) {
+
+        // If the struct's own table is yet to be created, the twin was probably meant. If both
+        // exist, the user may have chosen to ignore the twin.
+        let has_own_table =
+            naming.former(own).chain([naming.of(own)]).any(|key| existing_keys.contains(&key));
+        let text = if !has_own_table {
             format!(
                 "the new table is empty, because this server tells it from `{name}` by letter case; to keep the rows, {}",
-                cure(naming, own, name, &options.prefix)
+                advice(naming, own, name, &options.prefix)
             )
         } else if !naming.is_listed(&options.ignored_tables, &options.prefix, name) {
             format!(
@@ -53,8 +57,8 @@ pub(super) fn without_case(table: &TableKey) -> String {
     table.as_str().to_lowercase()
 }
 
-/// Says how the struct `own` gets the table `twin`.
-fn cure(naming: &Naming, own: &Table, twin: &str, prefix: &str) -> String {
+/// Returns the advice for making the struct `own` use the table `twin`.
+fn advice(naming: &Naming, own: &Table, twin: &str, prefix: &str) -> String {
     let name = twin.rsplit('.').next().unwrap_or(twin);
     // A `rename_from` gets the namespace of its struct, and the prefix unless it begins with `=`.
     if naming.beside(own, name) != naming.parse(twin) {

@@ -8,6 +8,7 @@ use crate::capacity::Capacity;
 use crate::declared::names::{LOGINS, same_name};
 use crate::declared::{IndexKind, Table, TableName};
 use crate::plan::{Change, Edit, Object};
+use crate::release::facts::Facts;
 use crate::release::model::finding::Finding;
 use crate::release::model::rule_text::RuleKind;
 use crate::release::survey::describe;
@@ -17,44 +18,44 @@ use crate::storage::Storage as _;
 pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
     let Review { release, connection, pass: Pass { survey, plan, .. }, changed_tables } = review;
     let facts = &survey.facts;
-    if survey.has_started && release.role != Role::Command {
+    let is_restart = survey.has_started && release.role != Role::Command;
+    if is_restart {
         return Ok(Vec::new());
     }
-    let may_matter = |change: &Change| {
-        matches!(change.object, Object::PrimaryKey | Object::Rows)
-            || matches!(change.edit, Edit::Type { .. })
-    };
-    let mut unread = Vec::new();
-    for changed_table in changed_tables.iter().filter(|_| facts.is_shallow) {
-        if changed_table.changes(plan).any(may_matter) {
-            unread.extend(changed_table.planned.as_ref().map(|own| (changed_table, own)));
+
+    let mut changed: Vec<&Table> = Vec::new();
+    for own in &facts.wanted {
+        let has_other_key =
+            facts.table_of(own).is_some_and(|actual| key_differs(facts.kind, own, actual));
+        if has_other_key || moves_tenant(facts, own) {
+            changed.push(own);
         }
     }
-    // The key of a sharded table has the tenant in any case, so only the records show that change.
-    let moves_tenant = |own: &Table| {
-        let tenant = &own.tenant().filter(|_| own.distributes_tenants)?.name;
-        let used = facts.records.versions.iter().rev().find_map(|version| version.table(own))?;
-        let key =
-            used.rules.iter().find(|rule| rule.kind == RuleKind::Index(IndexKind::Primary))?;
-        Some(key.uses(tenant) != own.key_columns().any(|name| name == tenant))
-    };
-    let mut changed: Vec<_> = facts
-        .wanted
-        .iter()
-        .filter(|own| {
-            facts.table_of(own).is_some_and(|actual| differs(facts.kind, own, actual))
-                || moves_tenant(own) == Some(true)
-        })
-        .collect();
+
+    // A shallow survey hasn't read the tables, so the plan must show which are worth reading.
+    let mut unread = Vec::new();
+    if facts.is_shallow {
+        for changed_table in changed_tables {
+            if let Some(own) = &changed_table.planned
+                && changed_table.changes(plan).any(may_change_key)
+            {
+                unread.push((changed_table, own));
+            }
+        }
+    }
+
+    // They are read only if the database has a table of logins.
     let logins = TableName { namespace: None, name: format!("{}{LOGINS}", release.options.prefix) };
     if changed.is_empty() && unread.is_empty() || !connection.exists(&logins).await? {
         return Ok(Vec::new());
     }
     for (changed_table, own) in unread {
         let described = describe(connection, &[(changed_table, own)]).await?;
-        changed
-            .extend(described.iter().any(|actual| differs(facts.kind, own, actual)).then_some(own));
+        if described.iter().any(|actual| key_differs(facts.kind, own, actual)) {
+            changed.push(own);
+        }
     }
+
     let query = format!(
         "SELECT 1 FROM {} WHERE account <> '' LIMIT 1",
         connection.dialect().table(&logins)
@@ -71,18 +72,46 @@ pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
     Ok(changed.iter().map(|own| Finding::of_table(&own.name, &text)).collect())
 }
 
+fn may_change_key(change: &Change) -> bool {
+    matches!(change.object, Object::PrimaryKey | Object::Rows)
+        || matches!(change.edit, Edit::Type { .. })
+}
+
+/// Whether the tenant column joins or leaves the declared primary key of a sharded table. The key of
+/// such a table has the tenant in any case, so only the records show that change.
+fn moves_tenant(facts: &Facts, own: &Table) -> bool {
+    if !own.distributes_tenants {
+        return false;
+    }
+    let Some(tenant) = own.tenant() else { return false };
+    let last_declaration =
+        facts.records.versions.iter().rev().find_map(|version| version.table(own));
+    let Some(used) = last_declaration else { return false };
+    let recorded_key =
+        used.rules.iter().find(|rule| rule.kind == RuleKind::Index(IndexKind::Primary));
+    let Some(recorded_key) = recorded_key else { return false };
+
+    recorded_key.uses(&tenant.name) != own.key_columns().any(|name| name == tenant.name)
+}
+
 /// Whether the primary key gets other columns, or a column changes between number and text.
-fn differs(kind: Kind, own: &Table, actual: &Table) -> bool {
-    let is_same = |(new, old): (&str, &str)| {
-        let (Some(field), Some(column)) = (own.column(new), actual.column(old)) else {
-            return true;
-        };
+fn key_differs(kind: Kind, own: &Table, actual: &Table) -> bool {
+    if actual.primary_key.is_none() {
+        return false;
+    }
+    if own.key_columns().count() != actual.key_columns().count() {
+        return true;
+    }
+
+    for (new, old) in own.key_columns().zip(actual.key_columns()) {
+        let (Some(field), Some(column)) = (own.column(new), actual.column(old)) else { continue };
         let mut names = field.renamed_from.iter().chain(&field.earlier_names).chain([&field.name]);
-        let is_number =
-            |table, column| matches!(kind.capacity(table, column), Capacity::Integer(..));
-        names.any(|name| same_name(name, old)) && is_number(own, field) == is_number(actual, column)
-    };
-    actual.primary_key.is_some()
-        && (own.key_columns().count() != actual.key_columns().count()
-            || !own.key_columns().zip(actual.key_columns()).all(is_same))
+        let is_same_column = names.any(|name| same_name(name, old));
+        let was_number = matches!(kind.capacity(actual, column), Capacity::Integer(..));
+        let is_number = matches!(kind.capacity(own, field), Capacity::Integer(..));
+        if !is_same_column || was_number != is_number {
+            return true;
+        }
+    }
+    false
 }

@@ -4,87 +4,161 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::letter_case::without_case;
 use super::{Findings, Review};
+use crate::declared::Table;
 use crate::matching::{Fate, Name, Scope};
-use crate::naming::TableKey;
+use crate::naming::{Naming, TableKey};
 use crate::plan::Effect;
 use crate::release::model::finding::Finding;
 use crate::release::{Pass, Release, Role, Survey};
 
-/// A column name that more tables have, such as `id`, suggests none of them.
-const COMMON: usize = 50;
+/// A column name that more tables than this have, such as `id`, suggests none of them.
+const MAX_TABLES_PER_NAME: usize = 50;
 
 /// Finds each created table that has most columns of a table without a struct.
 pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
-    let Pass { plan, survey, .. } = pass;
+    let naming = pass.survey.naming();
+    let created = tables_with(pass, Effect::Create);
+    let unclaimed = unclaimed_tables(release, pass);
+    if created.is_empty() || unclaimed.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    // Read the columns of the unclaimed tables, except those that are outside this sync's scope.
+    let declared = release.tables.iter().map(|own| Name::new(&own.name, own.renamed_from.as_ref()));
+    let scope =
+        Scope::new(naming, &release.options, declared, unclaimed.iter().map(TableKey::as_str));
+    let rows = connection.query("reading the columns", connection.dialect().columns()).await?;
+    let mut candidates = Candidates::default();
+    for row in &rows {
+        if let [Some(table), Some(column)] = &row[..]
+            && unclaimed.contains(&naming.parse(table))
+            && !matches!(scope.fate(table), Fate::Foreign(_))
+        {
+            candidates.add(table, column);
+        }
+    }
+
     let mut findings = Vec::new();
+    for own in &release.tables {
+        if !created.contains(&naming.of(own)) || own.partition_of.is_some() {
+            continue;
+        }
+        let text = match candidates.most_alike(own)[..] {
+            [] => continue,
+            [old] => rename_advice(naming, old, &release.options.prefix),
+            _ => "the new table is empty; if it was renamed, give its struct a `rename_from` to keep the rows"
+                .to_owned(),
+        };
+        findings.push(Finding::of_table(own.full_name(), text));
+    }
+    Ok(findings)
+}
+
+/// Returns the tables on which a statement of the pass has this effect.
+fn tables_with(pass: &Pass, effect: Effect) -> BTreeSet<TableKey> {
+    let statements = pass.plan.statements.iter().filter(|statement| statement.effect() == effect);
+    statements.map(|statement| pass.survey.naming().parse(&statement.table)).collect()
+}
+
+/// Returns the tables that the plan drops or keeps, and that belong to no struct and no other service.
+fn unclaimed_tables(release: &Release, pass: &Pass) -> BTreeSet<TableKey> {
+    let Pass { plan, survey, .. } = pass;
     let naming = survey.naming();
-    let with = |effect| {
-        let statements = plan.statements.iter().filter(move |one| one.effect() == effect);
-        statements.map(|statement| naming.parse(&statement.table))
-    };
-    let created: BTreeSet<_> = with(Effect::Create).collect();
-    let mut unclaimed: BTreeSet<_> = with(Effect::Drop).collect();
+    let mut unclaimed = tables_with(pass, Effect::Drop);
     unclaimed.extend(plan.kept.iter().map(|kept| naming.parse(&kept.table)));
+
     // A twin in another letter case has a check of its own.
     let declared = release.tables.iter().chain(&survey.bridge.tables);
     let declared: HashSet<_> = declared.map(|own| without_case(&naming.of(own))).collect();
     unclaimed.retain(|table| {
         !declared.contains(&without_case(table)) && !is_of_other_service(release, survey, table)
     });
+
+    // So has a table with the prefix that this sync lacks.
     if let Some(prefix) = &release.settings.unused_prefix {
         unclaimed.retain(|table| !naming.has_prefix(table.as_str(), prefix));
     }
-    if created.is_empty() || unclaimed.is_empty() {
-        return Ok(findings);
+    unclaimed
+}
+
+/// Returns the advice for a new table that looks like the table `old`.
+fn rename_advice(naming: &Naming, old: &str, prefix: &str) -> String {
+    // A `rename_from` has neither the namespace nor the prefix.
+    let local = old.rsplit('.').next().unwrap_or(old);
+    let bare = naming.without_prefix(local, prefix).unwrap_or(local);
+    format!(
+        "the new table is empty; if it was `{old}`, write `#[dd(rename_from = \"{bare}\")]` \
+         on its struct to keep the rows"
+    )
+}
+
+/// The tables that a new one may have been. The names of their columns are in lower case.
+#[derive(Default)]
+struct Candidates<'a> {
+    columns_by_table: BTreeMap<&'a str, BTreeSet<String>>,
+    tables_by_column: HashMap<String, Vec<&'a str>>,
+}
+
+/// The likeness of an existing table to a struct. A greater one is closer.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rating {
+    shared_columns: usize,
+    /// Their share among the columns of the existing table.
+    percent: usize,
+}
+
+impl<'a> Candidates<'a> {
+    fn add(&mut self, table: &'a str, column: &str) {
+        self.columns_by_table.entry(table).or_default().insert(column.to_lowercase());
+        self.tables_by_column.entry(column.to_lowercase()).or_default().push(table);
     }
-    let declared = release.tables.iter().map(|own| Name::new(&own.name, own.renamed_from.as_ref()));
-    let scope =
-        Scope::new(naming, &release.options, declared, unclaimed.iter().map(TableKey::as_str));
-    let rows = connection.query("reading the columns", connection.dialect().columns()).await?;
-    let mut columns = BTreeMap::<&str, BTreeSet<String>>::new();
-    let mut owners = HashMap::<String, Vec<&str>>::new();
-    for row in &rows {
-        if let [Some(table), Some(column)] = &row[..]
-            && unclaimed.contains(&naming.parse(table))
-            && !matches!(scope.fate(table), Fate::Foreign(_))
-        {
-            columns.entry(table).or_default().insert(column.to_lowercase());
-            owners.entry(column.to_lowercase()).or_default().push(table);
+
+    /// Returns the table that is most like the struct `own`, several if they are equally close, or
+    /// none if none is close enough.
+    fn most_alike(&self, own: &Table) -> Vec<&'a str> {
+        let mut names = BTreeSet::new();
+        for field in &own.columns {
+            names.insert(field.name.to_lowercase());
+            names.extend(field.renamed_from.as_deref().map(str::to_lowercase));
         }
-    }
-    for own in release.tables.iter().filter(|own| created.contains(&naming.of(own))) {
-        let fields = own.columns.iter().filter(|_| own.partition_of.is_none());
-        let names = fields.flat_map(|field| field.renamed_from.iter().chain([&field.name]));
-        let names: BTreeSet<_> = names.map(|name| name.to_lowercase()).collect();
-        let candidates = names.iter().filter_map(|name| owners.get(name));
-        let candidates: BTreeSet<_> =
-            candidates.filter(|all| all.len() <= COMMON).flatten().collect();
-        let rate = |table: &&str| {
-            let old = columns[table].len();
-            let shared = columns[table].intersection(&names).count();
-            let is_alike = 3 * shared >= 2 * old && 2 * shared >= own.columns.len();
-            // Most tables share their key's name.
-            (is_alike && (shared > 1 || own.columns.len() == 1))
-                .then_some((shared, 100 * shared / old))
-        };
-        let rated = candidates.into_iter().filter_map(|table| Some((rate(table)?, *table)));
-        let mut best: Vec<_> = rated.collect();
-        let top = best.iter().map(|(rating, _)| *rating).max();
-        best.retain(|(rating, _)| Some(*rating) == top);
-        if let [_, _, ..] = best[..] {
-            let text = "the new table is empty; if it was renamed, give its struct a `rename_from` to keep the rows";
-            findings.push(Finding::of_table(own.full_name(), text));
-        } else if let [(_, old)] = best[..] {
-            let local = old.rsplit('.').next().unwrap_or(old);
-            let bare = naming.without_prefix(local, &release.options.prefix).unwrap_or(local);
-            let text = format!(
-                "the new table is empty; if it was `{old}`, write `#[dd(rename_from = \"{bare}\")]` \
-                 on its struct to keep the rows"
-            );
-            findings.push(Finding::of_table(own.full_name(), text));
+
+        // Rate only the tables that have one of the rarer names.
+        let mut suggested: BTreeSet<&'a str> = BTreeSet::new();
+        for name in &names {
+            if let Some(tables) = self.tables_by_column.get(name)
+                && tables.len() <= MAX_TABLES_PER_NAME
+            {
+                suggested.extend(tables.iter().copied());
+            }
         }
+        let mut rated = Vec::new();
+        for table in suggested {
+            if let Some(rating) = rate(&self.columns_by_table[table], &names, own.columns.len()) {
+                rated.push((table, rating));
+            }
+        }
+
+        let best = rated.iter().map(|(_, rating)| *rating).max();
+        rated.retain(|(_, rating)| Some(*rating) == best);
+        rated.into_iter().map(|(table, _)| table).collect()
     }
-    Ok(findings)
+}
+
+/// Rates a table with these `columns`. `names` are the present and former names of a struct's
+/// fields. Returns `None` unless the two share two thirds of the columns and half of the fields.
+fn rate(
+    columns: &BTreeSet<String>,
+    names: &BTreeSet<String>,
+    field_count: usize,
+) -> Option<Rating> {
+    let shared = columns.intersection(names).count();
+    let is_alike = 3 * shared >= 2 * columns.len() && 2 * shared >= field_count;
+    // Most tables share their key's name, so one column counts only if the struct has no other.
+    let is_significant = shared > 1 || field_count == 1;
+    if !is_alike || !is_significant {
+        return None;
+    }
+    Some(Rating { shared_columns: shared, percent: 100 * shared / columns.len() })
 }
 
 /// Whether a service that syncs should leave a table to the other service that declares it.

@@ -10,16 +10,19 @@ pub(super) async fn forgotten(Review { release, pass, .. }: Review<'_>) -> Findi
     let Some(prefix) = &release.settings.unused_prefix else { return Ok(Vec::new()) };
     let naming = pass.survey.naming();
     let kept: HashSet<_> = pass.plan.kept.iter().map(|kept| naming.parse(&kept.table)).collect();
-    let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
-    let twins = created
-        .map(|statement| &*statement.table)
-        .filter(|table| kept.contains(&naming.parse(&format!("{prefix}{table}"))));
-    let describe = |table| {
-        let text = format!(
-            "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` \
-             to use DB_PREFIX, or `--pre=` if you want both"
-        );
-        Finding::of_table(table, text)
-    };
-    Ok(twins.take(1).map(describe).collect())
+
+    for statement in &pass.plan.statements {
+        let table = &statement.table;
+        if statement.effect() == Effect::Create
+            && kept.contains(&naming.parse(&format!("{prefix}{table}")))
+        {
+            // All such tables have the same cause, so the first one is enough.
+            let text = format!(
+                "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` \
+                 to use DB_PREFIX, or `--pre=` if you want both"
+            );
+            return Ok(vec![Finding::of_table(table, text)]);
+        }
+    }
+    Ok(Vec::new())
 }

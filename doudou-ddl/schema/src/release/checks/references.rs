@@ -9,23 +9,29 @@ pub(super) fn retargeted(_: &Release, Survey { facts, .. }: &Survey) -> Vec<Find
     for own in facts.wanted.iter().filter(|own| !own.foreign_keys.is_empty()) {
         let Some(actual) = facts.table_of(own) else { continue };
         for key in &own.foreign_keys {
-            let mut existing = actual.foreign_keys.iter().filter(|old| old.columns == key.columns);
-            let parent = facts.naming.key(&key.parent);
-            let Some(old) = existing.find(|old| facts.naming.key(&old.parent) == parent) else {
+            let parent_key = facts.naming.key(&key.parent);
+            let existing = actual.foreign_keys.iter().find(|old| {
+                old.columns == key.columns && facts.naming.key(&old.parent) == parent_key
+            });
+            let Some(old) = existing else { continue };
+            if old.references == key.references {
                 continue;
-            };
-            if old.references != key.references
-                && facts.struct_of(&parent).is_some_and(|parent| !is_renamed(parent, old, key))
-            {
-                let [columns, from, to] = [&key.columns, &old.references, &key.references]
-                    .map(|names| names.join("`, `"));
-                let text = format!(
-                    "`{columns}` keeps its values, but they now mean `{to}` of `{}`, not `{from}`; to \
-                     convert them, replace the field by one with a `fill`",
-                    key.parent
-                );
-                findings.push(Finding::of_table(own.full_name(), text));
             }
+            // Only the parent's struct tells whether its columns have merely been renamed.
+            let Some(parent) = facts.struct_of(&parent_key) else { continue };
+            if is_renamed(parent, old, key) {
+                continue;
+            }
+
+            let columns = key.columns.join("`, `");
+            let from = old.references.join("`, `");
+            let to = key.references.join("`, `");
+            let text = format!(
+                "`{columns}` keeps its values, but they now mean `{to}` of `{}`, not `{from}`; to \
+                 convert them, replace the field by one with a `fill`",
+                key.parent
+            );
+            findings.push(Finding::of_table(own.full_name(), text));
         }
     }
     findings

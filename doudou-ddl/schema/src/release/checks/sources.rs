@@ -17,16 +17,20 @@ pub(super) async fn destroyed(
     Review { release, pass, changed_tables, .. }: Review<'_>,
 ) -> Findings {
     let readers = release.readers(&pass.survey);
-    let describe = |Clash { reader, actual, change, .. }: Clash<'_>| {
+    let mut findings = Vec::new();
+    for clash in clashes(pass, changed_tables, &readers) {
+        if !clash.is_certain() {
+            continue;
+        }
+        let Clash { reader, actual, change, .. } = clash;
         let text = format!(
             "the `fill` of `{}`.`{}` still reads it; make this change in a later sync, when that \
              backfill has finished and its trigger is gone",
             reader.own.name, reader.column
         );
-        Finding::of_change(actual.full_name(), change.object().to_string(), text)
-    };
-    let clashes = clashes(pass, changed_tables, &readers).into_iter();
-    Ok(clashes.filter(Clash::is_certain).map(describe).collect())
+        findings.push(Finding::of_change(actual.full_name(), change.object().to_string(), text));
+    }
+    Ok(findings)
 }
 
 /// Finds the `fill`s of new tables whose source has rows and is dropped. They look like a copy, but
@@ -67,20 +71,24 @@ pub(super) async fn uncopied(Review { connection, pass, .. }: Review<'_>) -> Fin
 pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
     let facts = &pass.survey.facts;
     let mut findings = Vec::new();
-    for own in facts.wanted.iter().filter(|_| !release.options.skips_drop_counts) {
+    if release.options.skips_drop_counts {
+        return Ok(findings);
+    }
+
+    for own in &facts.wanted {
         let Some(actual) = facts.table_of(own) else { continue };
         for field in own.columns.iter().filter(|field| actual.column(&field.name).is_some()) {
-            let (Some(sql), Some(source)) =
-                (&field.fill, dropped_source(facts, &pass.plan, own, field))
-            else {
-                continue;
-            };
+            let Some(sql) = &field.fill else { continue };
+            let Some(source) = dropped_source(facts, &pass.plan, own, field) else { continue };
+
             // After a version has started with the new column, the source is expected to be stale.
-            if pass.survey.versions().any(|version| {
+            let is_in_use = pass.survey.versions().any(|version| {
                 version.table(own).is_some_and(|used| used.column(&field.name).is_some())
-            }) {
+            });
+            if is_in_use {
                 continue;
             }
+
             let formula = Formula {
                 column: field.name.clone(),
                 sql: facts.kind.stored(sql, &facts.kind.capacity(own, field)),
@@ -94,6 +102,7 @@ pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>
                 Ok(rows) => rows.to_string(),
                 Err(_) => "unknown".to_owned(),
             };
+
             let lost = if field.nullable {
                 "any write to it since the backfill, or all its values if the column is older than its \
                  `fill`, which then never ran"
@@ -111,6 +120,7 @@ pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>
     Ok(findings)
 }
 
+/// Returns the reads of a field's `fill`, or `None` if it has none.
 fn reads_of(facts: &Facts, own: &Table, field: &Column) -> Option<Reads> {
     let former = own.renamed_from.as_ref().unwrap_or(&own.name);
     Some(Reads::new(field.fill.as_ref()?, [&own.name, former], &facts.code))
@@ -119,12 +129,17 @@ fn reads_of(facts: &Facts, own: &Table, field: &Column) -> Option<Reads> {
 /// Returns a table or one of its columns in quotes, if a `fill` names it.
 fn source_name(reads: &Reads, table: &str, column: Option<&str>) -> Option<String> {
     let local = table.rsplit('.').next().unwrap_or(table);
-    match column {
-        None => reads.names_table(local).then(|| format!("`{table}`")),
-        Some(name) if !reads.names_column([local; 2], name) => None,
-        Some(name) if reads.is_owner(local) => Some(format!("`{name}`")),
-        Some(name) => Some(format!("`{table}`.`{name}`")),
+    let Some(column) = column else {
+        return if reads.names_table(local) { Some(format!("`{table}`")) } else { None };
+    };
+    if !reads.names_column([local; 2], column) {
+        return None;
     }
+    Some(if reads.is_owner(local) {
+        format!("`{column}`")
+    } else {
+        format!("`{table}`.`{column}`")
+    })
 }
 
 /// Returns the first table or column that a plan drops and that a field's `fill` names.

@@ -13,8 +13,12 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
     }
     let dialect = connection.dialect();
     for difference in pass.survey.differences() {
-        let unreadable = difference.unreadable.as_ref().filter(|_| difference.is_pending());
-        let Some(Unreadable { table, column, outside }) = unreadable else { continue };
+        let Some(Unreadable { table, column, outside }) = &difference.unreadable else { continue };
+        if !difference.is_pending() {
+            continue;
+        }
+
+        // `outside` has the values that the field can read. Otherwise only `NULL` is the problem.
         let column = dialect.identifier(column);
         let (condition, field_advice) = match outside {
             Some(Capacity::Integer(min, max)) => {
@@ -29,6 +33,7 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
             }
             _ => (format!("{column} IS NULL"), "say what NULL becomes with `#[dd(fill = \"…\")]`"),
         };
+
         let query = format!("SELECT count(*) FROM {} WHERE {condition}", dialect.table(table));
         if let Some(rows @ 1..) = connection.count(&query).await? {
             let advice = if difference.is_external {

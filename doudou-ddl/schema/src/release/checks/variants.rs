@@ -14,19 +14,23 @@ use crate::storage::Storage as _;
 const ADVICE: &str = "say what they get with `#[dd(default = …)]` or `#[dd(fill = …)]`, or make the \
                     field an `Option`";
 
+/// Finds the new enum columns without a value, in the tables that have rows.
 pub(super) async fn for_rows(review: Review<'_>) -> Findings {
-    Ok(added(review, true).await?.into_iter().map(|(own, field)| missing(own, field)).collect())
+    let fields = added_without_value(review, Tables::WithRows).await?;
+    Ok(fields.into_iter().map(|(own, field)| missing(own, field)).collect())
 }
 
+/// Finds the new enum columns without a value, in the empty tables.
 pub(super) async fn in_empty_tables(review: Review<'_>) -> Findings {
-    let describe = |(own, field): (&Table, &Column)| {
+    let mut findings = Vec::new();
+    for (own, field) in added_without_value(review, Tables::Empty).await? {
         let text = format!("{}: this is refused where the table has rows; {ADVICE}", change(field));
-        Finding::of_table(own.full_name(), text)
-    };
-    Ok(added(review, false).await?.into_iter().map(describe).collect())
+        findings.push(Finding::of_table(own.full_name(), text));
+    }
+    Ok(findings)
 }
 
-/// Assumes that every table has rows.
+/// Like [`for_rows`], without a database. It assumes that every table has rows.
 pub(super) fn predict(release: &Release, survey: &Survey) -> Vec<Finding> {
     let mut findings = Vec::new();
     for own in &survey.facts.wanted {
@@ -43,8 +47,18 @@ pub(super) fn predict(release: &Release, survey: &Survey) -> Vec<Finding> {
     findings
 }
 
-/// Returns such fields of the plan, from the tables with rows or from those without.
-async fn added(review: Review<'_>, has_rows: bool) -> Result<Vec<(&Table, &Column)>, Error> {
+/// The tables that a check looks at.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tables {
+    WithRows,
+    Empty,
+}
+
+/// Returns the enum fields that the plan adds without a value for existing rows, each with its struct.
+async fn added_without_value(
+    review: Review<'_>,
+    wanted: Tables,
+) -> Result<Vec<(&Table, &Column)>, Error> {
     let Review { release, connection, pass, changed_tables } = review;
     let mut fields = Vec::new();
     for changed_table in changed_tables {
@@ -55,7 +69,8 @@ async fn added(review: Review<'_>, has_rows: bool) -> Result<Vec<(&Table, &Colum
             {
                 let table = connection.dialect().table(&changed_table.stored);
                 let row = connection.count(&format!("SELECT 1 FROM {table} LIMIT 1")).await?;
-                if row.is_some() == has_rows {
+                let found = if row.is_some() { Tables::WithRows } else { Tables::Empty };
+                if found == wanted {
                     fields.push((own, field));
                 }
             }

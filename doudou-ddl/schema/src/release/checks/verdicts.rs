@@ -21,9 +21,13 @@ pub(super) fn refused(release: &Release, survey: &Survey) -> Vec<Finding> {
 }
 
 pub(super) fn risky(_: &Release, survey: &Survey) -> Vec<Finding> {
-    let made = survey.differences().iter().filter(|change| change.verdict == Verdict::Now);
-    made.filter_map(|Difference { table, change, caution, .. }| {
-        Some(Finding::of_change(table, change, caution.as_ref()?))
-    })
-    .collect()
+    let mut findings = Vec::new();
+    for Difference { table, change, verdict, caution, .. } in survey.differences() {
+        if *verdict == Verdict::Now
+            && let Some(caution) = caution
+        {
+            findings.push(Finding::of_change(table, change, caution));
+        }
+    }
+    findings
 }

@@ -14,14 +14,16 @@ const LOCAL: &str = " without time zone";
 
 /// Whether a field is an instant, its column in `table` has local times, and a zone is declared.
 pub(crate) fn is_local_instant(connection: &Connection, field: &Column, table: &Table) -> bool {
-    let is_local = |column| matches!(connection.kind().capacity(table, column), Capacity::Sized(name, _) if name == "timestamp");
-    field.ty == Type::Instant
-        && !connection.writer_zone_settings().is_empty()
-        && table.column(&field.name).is_some_and(is_local)
+    if field.ty != Type::Instant || connection.writer_zone_settings().is_empty() {
+        return false;
+    }
+    let Some(column) = table.column(&field.name) else { return false };
+    let capacity = connection.kind().capacity(table, column);
+    matches!(capacity, Capacity::Sized(name, _) if name == "timestamp")
 }
 
 impl Release {
-    /// Gives each such field the type of its column.
+    /// Gives each [such field](is_local_instant) of an external table the type of its column.
     pub(super) fn fit_local_times(&self, connection: &Connection, facts: &mut Facts) {
         let Facts { kind, naming, wanted, actual, .. } = facts;
         for own in wanted.iter_mut().filter(|table| self.is_external(naming, &naming.of(table))) {

@@ -20,13 +20,21 @@ impl Release {
     ) -> Result<BTreeSet<String>, Error> {
         let query = connection.dialect().triggers(table);
         let rows = connection.query(&format!("reading the triggers of `{table}`"), &query).await?;
-        let fired = rows.into_iter().filter_map(|row| {
+
+        let mut titles = BTreeSet::new();
+        if self.settings.ignores_mentions {
+            return Ok(titles);
+        }
+        for row in rows {
             let [name, definition] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
-            let is_aware = definition.to_lowercase().replace('.', "_").contains("doudou_backfill");
-            (!self.settings.ignores_mentions && !is_aware && fires(&name, &definition, column))
-                .then(|| format!("the trigger `{name}`"))
-        });
-        Ok(fired.collect())
+            // The marker may also be spelled `doudou.backfill`.
+            let tests_marker =
+                definition.to_lowercase().replace('.', "_").contains("doudou_backfill");
+            if !tests_marker && fires(&name, &definition, column) {
+                titles.insert(format!("the trigger `{name}`"));
+            }
+        }
+        Ok(titles)
     }
 
     /// Whether the account can't see the table's triggers, and no later check makes up for that.

@@ -70,21 +70,22 @@ pub(crate) async fn read(
             "unordered" => Tie::Unordered,
             _ => Tie::Code,
         };
+
         let is_own_view =
             kind == "view" && naming.key_in(None, &name) == naming.key_in(None, next_name);
-        if !is_own_view && (tie != Tie::Code || names(&text, &table.name)) {
-            let text = if tie == Tie::Code {
-                without_other_columns(&kind, &text, &table.name)
-            } else {
-                text
-            };
-            unmanaged_objects.push(UnmanagedObject {
-                title: format!("the {kind} `{name}`"),
-                tie,
-                is_grant: kind == "grant",
-                text,
-            });
+        let is_unrelated_code = tie == Tie::Code && !names(&text, &table.name);
+        if is_own_view || is_unrelated_code {
+            continue;
         }
+
+        let text =
+            if tie == Tie::Code { without_other_columns(&kind, &text, &table.name) } else { text };
+        unmanaged_objects.push(UnmanagedObject {
+            title: format!("the {kind} `{name}`"),
+            tie,
+            is_grant: kind == "grant",
+            text,
+        });
     }
     Ok(unmanaged_objects)
 }
@@ -94,43 +95,60 @@ pub(crate) async fn read(
 /// These are `NEW.x` and `OLD.x` in another table's trigger, and columns qualified with another
 /// table in a view as MySQL stores it.
 fn without_other_columns(kind: &str, code: &str, table: &str) -> String {
-    let lower = code.to_lowercase();
-    let is_other = |qualifier: &str| match kind {
-        "trigger" => same_name(qualifier, "new") || same_name(qualifier, "old"),
-        "view" => {
-            qualifier.len() > 2
-                && qualifier.starts_with('`')
-                && qualifier.ends_with('`')
-                && !same_name(qualifier.trim_matches('`'), table)
-                && code.starts_with("select ")
-                && !lower.contains(&format!("`{table}` {qualifier}").to_lowercase())
-                && !lower.contains(" partition (")
-        }
-        _ => false,
-    };
-    let is_part = |letter: char| is_letter(letter) || ".`".contains(letter);
-    let pieces = code.split_inclusive(|letter| !is_part(letter));
-    pieces
-        .map(|piece| {
-            if piece.rsplit('.').nth(1).is_some_and(is_other) && !names(piece, table) {
-                piece.trim_start_matches(is_part)
-            } else {
-                piece
+    let lower_code = code.to_lowercase();
+    let is_in_path = |letter: char| is_letter(letter) || ".`".contains(letter);
+
+    // Each piece is a path such as `shop.book.price`, with the character that ends it.
+    let mut kept = String::new();
+    for piece in code.split_inclusive(|letter| !is_in_path(letter)) {
+        let is_of_other_table = match (kind, piece.rsplit('.').nth(1)) {
+            ("trigger", Some(qualifier)) => {
+                same_name(qualifier, "new") || same_name(qualifier, "old")
             }
-        })
-        .collect()
+            // Only in the form that MySQL stores is a qualifier known to be a table or an alias.
+            ("view", Some(qualifier)) => {
+                code.starts_with("select ") && is_other_table(qualifier, table, &lower_code)
+            }
+            _ => false,
+        };
+        if is_of_other_table && !names(piece, table) {
+            kept.push_str(piece.trim_start_matches(is_in_path));
+        } else {
+            kept.push_str(piece);
+        }
+    }
+    kept
+}
+
+/// Whether a qualifier in a view is known to be neither `table` nor an alias of it. `lower_code` is
+/// the view's SQL as MySQL stores it, in lower case.
+fn is_other_table(qualifier: &str, table: &str, lower_code: &str) -> bool {
+    let is_quoted = qualifier.len() > 2 && qualifier.starts_with('`') && qualifier.ends_with('`');
+    if !is_quoted || same_name(qualifier.trim_matches('`'), table) {
+        return false;
+    }
+    // An alias follows its table directly, unless a list of partitions stands between them.
+    let is_alias = lower_code.contains(&format!("`{table}` {qualifier}").to_lowercase());
+    !is_alias && !lower_code.contains(" partition (")
 }
 
 /// Whether an `UPDATE` that sets `column` fires the trigger with this definition.
 pub(crate) fn fires(name: &str, definition: &str, column: &str) -> bool {
     // Start parsing after the trigger's name, because a quoted name may contain `UPDATE` or `ON`.
-    let rest = definition.split_once(name).filter(|(start, _)| {
-        words(start).last().is_some_and(|word| same_name(word, "trigger")) && !names(start, "on")
-    });
-    let head =
-        words(rest.map_or(definition, |(_, rest)| rest)).take_while(|word| !same_name(word, "on"));
-    match &head.skip_while(|word| !same_name(word, "update")).collect::<Vec<_>>()[..] {
+    let mut rest = definition;
+    if let Some((before_name, after_name)) = definition.split_once(name)
+        && words(before_name).last().is_some_and(|word| same_name(word, "trigger"))
+        && !names(before_name, "on")
+    {
+        rest = after_name;
+    }
+
+    // The events stand before `ON`, as in `AFTER UPDATE OF price, title ON book`.
+    let events = words(rest).take_while(|word| !same_name(word, "on"));
+    let from_update: Vec<_> = events.skip_while(|word| !same_name(word, "update")).collect();
+    match &from_update[..] {
         [] => false,
+        // A quoted column name may consist of several words.
         [_, of, columns @ ..] if same_name(of, "of") => {
             words(column).all(|part| columns.iter().any(|word| same_name(word, part)))
         }
@@ -157,31 +175,20 @@ impl UnmanagedObject {
     /// Returns the column list of each `INSERT` into `table` in the object's SQL. An entry is
     /// `None` for an insert without a column list, which relies on the order of the columns.
     pub(crate) fn inserts(&self, table: &str) -> Vec<Option<Vec<&str>>> {
-        let all: Vec<_> = words(&self.text).collect();
-        let is_any = |word: &str, list: &[&str]| list.iter().any(|other| same_name(word, other));
-        // The table's name may be qualified, as in `INTO schema.table`, so skip the schema's name.
-        let is_target = |at: &usize| {
-            let start = all[*at].as_ptr().addr() - self.text.as_ptr().addr();
-            let is_qualified = self.text[..start].trim_end_matches(['`', '"']).ends_with('.');
-            let mut before = all[..*at - usize::from(is_qualified)].iter().rev();
-            let verb =
-                before.find(|word| !is_any(word, &["into", "low_priority", "high_priority"]));
-            // A name directly after `(` is an argument of the function `replace(item.name, …)`, and
-            // not the target of a `REPLACE` statement.
-            same_name(all[*at], table)
-                && !self.text[..start].trim_end_matches(['`', '"', ' ']).ends_with('(')
-                && verb.is_some_and(|verb| is_any(verb, &["insert", "ignore", "replace"]))
-        };
-        let columns = |at: usize| {
-            let end = all[at].as_ptr().addr() - self.text.as_ptr().addr() + all[at].len();
-            let has_list =
-                self.text[end..].trim_start_matches(['`', '"']).trim_start().starts_with('(');
-            let list = all[at + 1..].iter().copied().take_while(|word| {
-                !is_any(word, &["values", "select"]) && (has_list || !same_name(word, "value"))
-            });
-            Some(list.collect::<Vec<_>>()).filter(|list| !list.is_empty())
-        };
-        (1..all.len()).filter(is_target).map(columns).collect()
+        let all_words: Vec<&str> = words(&self.text).collect();
+        let mut lists = Vec::new();
+        for (at, &word) in all_words.iter().enumerate().skip(1) {
+            if !same_name(word, table) {
+                continue;
+            }
+            // The word is a slice of the text, so its address gives its position there.
+            let start = word.as_ptr().addr() - self.text.as_ptr().addr();
+            if precedes_insert_target(&self.text[..start], &all_words[..at]) {
+                let text_after = &self.text[start + word.len()..];
+                lists.push(inserted_columns(text_after, &all_words[at + 1..]));
+            }
+        }
+        lists
     }
 
     /// Whether the object copies whole rows of `table` into another table, as `INSERT … SELECT *`
@@ -195,6 +202,7 @@ impl UnmanagedObject {
         !matches!(self.tie, Tie::Bound | Tie::Grant | Tie::Event)
     }
 
+    /// Whether the object depends on the name of a column.
     pub(crate) fn uses(&self, column: &str) -> bool {
         if self.tie == Tie::Row {
             self.hides(column)
@@ -250,6 +258,42 @@ impl UnmanagedObject {
         let head = words(&self.text).take_while(|word| !same_name(word, "on"));
         self.tie == Tie::Unordered && head.last().is_some_and(|event| same_name(event, "update"))
     }
+}
+
+/// Whether the name that follows `text` is the table of an `INSERT` or a `REPLACE`. `words` are the
+/// words of that text, and there is at least one.
+fn precedes_insert_target(text: &str, words: &[&str]) -> bool {
+    // A name directly after `(` is an argument of the function `replace(item.name, …)`, and not the
+    // target of a `REPLACE` statement.
+    if text.trim_end_matches(['`', '"', ' ']).ends_with('(') {
+        return false;
+    }
+
+    // The table's name may be qualified, as in `INTO schema.table`, so skip the schema's name.
+    let is_qualified = text.trim_end_matches(['`', '"']).ends_with('.');
+    let words = if is_qualified { &words[..words.len() - 1] } else { words };
+    let verb =
+        words.iter().rfind(|word| !is_any_of(word, &["into", "low_priority", "high_priority"]));
+    verb.is_some_and(|verb| is_any_of(verb, &["insert", "ignore", "replace"]))
+}
+
+/// Returns the columns that an `INSERT` lists, or `None` if it has no list. `text` is the SQL after
+/// the name of its table, and `words` are the words of that text.
+fn inserted_columns<'a>(text: &str, words: &[&'a str]) -> Option<Vec<&'a str>> {
+    let has_list = text.trim_start_matches(['`', '"']).trim_start().starts_with('(');
+    let mut columns = Vec::new();
+    for &word in words {
+        // `VALUE` is a synonym of `VALUES`, but in a list it may be the name of a column.
+        if is_any_of(word, &["values", "select"]) || !has_list && same_name(word, "value") {
+            break;
+        }
+        columns.push(word);
+    }
+    if columns.is_empty() { None } else { Some(columns) }
+}
+
+fn is_any_of(word: &str, keywords: &[&str]) -> bool {
+    keywords.iter().any(|keyword| same_name(word, keyword))
 }
 
 fn is_letter(letter: char) -> bool {

@@ -6,25 +6,32 @@ use crate::naming::Naming;
 use crate::plan::Error;
 
 /// The most objects that a warning names.
-const NAMED: usize = 10;
+const MAX_NAMED: usize = 10;
 
 /// Returns a warning that names the objects which the catalogue lists without their code.
 pub(crate) async fn hidden_code(connection: &mut Connection) -> Result<Option<String>, Error> {
     let Some(query) = connection.dialect().hidden_code() else { return Ok(None) };
     let rows = connection.query("reading the routines and views", query).await?;
-    let title = |row: &Vec<Option<String>>| {
-        Some(format!("the {} `{}`", row[0].as_ref()?, row[1].as_ref()?))
-    };
-    let mut titles: Vec<_> = rows.iter().take(NAMED).filter_map(title).collect();
-    titles.extend((rows.len() > NAMED).then(|| format!("{} more", rows.len() - NAMED)));
-    Ok((!titles.is_empty()).then(|| {
-        format!(
-            "this sync may break code that the account can't read: {}; check that yourself, or \
-             grant SHOW VIEW for views, and for routines SHOW_ROUTINE (on MariaDB, SELECT on \
-             `mysql.proc`)",
-            titles.join(", ")
-        )
-    }))
+
+    let mut titles = Vec::new();
+    for row in rows.iter().take(MAX_NAMED) {
+        if let [Some(kind), Some(name), ..] = &row[..] {
+            titles.push(format!("the {kind} `{name}`"));
+        }
+    }
+    if rows.len() > MAX_NAMED {
+        titles.push(format!("{} more", rows.len() - MAX_NAMED));
+    }
+    if titles.is_empty() {
+        return Ok(None);
+    }
+
+    Ok(Some(format!(
+        "this sync may break code that the account can't read: {}; check that yourself, or \
+         grant SHOW VIEW for views, and for routines SHOW_ROUTINE (on MariaDB, SELECT on \
+         `mysql.proc`)",
+        titles.join(", ")
+    )))
 }
 
 /// Returns a warning if the account lacks a privilege without which the catalogue omits a kind of
@@ -34,26 +41,39 @@ pub(crate) async fn missing_rights(connection: &mut Connection, is_review: bool)
     let has = |right| grants.give(right, connection.database(), "*");
     // Any right on routines lists them, and so does the right to read the server's own tables.
     let lists_routines = has("EXECUTE") || has("ROUTINE") || grants.give("SELECT", "mysql", "proc");
-    let all = [
+    let requirements = [
         ("triggers", "TRIGGER", has("TRIGGER")),
         ("views", "SHOW VIEW", has("SHOW VIEW")),
         ("routines", "EXECUTE", lists_routines),
         ("events", "EVENT", has("EVENT")),
     ];
-    let missing = all.into_iter().filter(|(.., is_given)| !is_given);
-    let (objects, rights): (Vec<_>, Vec<_>) = missing.map(|(kind, right, _)| (kind, right)).unzip();
+
+    let mut hidden_kinds = Vec::new();
+    let mut rights = Vec::new();
+    for (kind, right, is_given) in requirements {
+        if !is_given {
+            hidden_kinds.push(kind);
+            rights.push(right);
+        }
+    }
+    if rights.is_empty() {
+        return None;
+    }
+
     let later = if is_review { "`sync` checks them with its own account, or " } else { "" };
-    let list = |words: &[&str]| match words {
+    Some(format!(
+        "this sync may break or fire {} that the account can't see; {later}grant it {}",
+        join_with_and(&hidden_kinds),
+        join_with_and(&rights)
+    ))
+}
+
+/// Joins words as `a, b and c`.
+fn join_with_and(words: &[&str]) -> String {
+    match words {
         [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
         _ => words.concat(),
-    };
-    (!rights.is_empty()).then(|| {
-        format!(
-            "this sync may break or fire {} that the account can't see; {later}grant it {}",
-            list(&objects),
-            list(&rights)
-        )
-    })
+    }
 }
 
 /// Whether the account is known to lack the privilege that shows the triggers of a table.
@@ -77,22 +97,27 @@ impl Grants {
         Some(Self { lines, naming: connection.naming() })
     }
 
-    /// Whether they give a privilege with the words `right` on a table, or with `*` on all.
+    /// Whether a grant gives a privilege whose name contains `right` on a table. The table `*`
+    /// stands for all tables of the database.
     fn give(&self, right: &str, database: &str, table: &str) -> bool {
-        let gives = |line: &String| {
-            let (rights, place) = line.split_once(" TO ")?.0.split_once(" ON ")?;
+        for line in &self.lines {
+            // A line has the form `GRANT rights ON database.table TO account`.
+            let Some((grant, _account)) = line.split_once(" TO ") else { continue };
+            let Some((rights, place)) = grant.split_once(" ON ") else { continue };
             let place = place.replace(['`', '\\'], "");
-            let (pattern, name) = place.split_once('.')?;
-            let is_its = match pattern.split_once(['%', '*']) {
+            let Some((database_pattern, granted_table)) = place.split_once('.') else { continue };
+
+            let covers_database = match database_pattern.split_once(['%', '*']) {
                 Some((start, end)) => database.starts_with(start) && database.ends_with(end),
-                None => same_name(database, pattern),
+                None => same_name(database, database_pattern),
             };
-            Some(
-                is_its
-                    && (name == "*" || self.naming.parse(name) == self.naming.parse(table))
-                    && (rights.contains(right) || rights.contains("ALL PRIVILEGES")),
-            )
-        };
-        self.lines.iter().any(|line| gives(line) == Some(true))
+            let covers_table = granted_table == "*"
+                || self.naming.parse(granted_table) == self.naming.parse(table);
+            let covers_right = rights.contains(right) || rights.contains("ALL PRIVILEGES");
+            if covers_database && covers_table && covers_right {
+                return true;
+            }
+        }
+        false
     }
 }

@@ -7,7 +7,7 @@ use crate::Kind;
 use crate::declared::Table;
 use crate::naming::{Case, Naming};
 use crate::plan::Options;
-use crate::release::bridge::{self, Late, Obstacles, Situation};
+use crate::release::bridge::{self, Bridge, Late, Obstacles, Situation};
 use crate::release::facts::Facts;
 use crate::release::facts::former::choose_former_names;
 use crate::release::model::difference::{Difference, Verdict, cost};
@@ -46,6 +46,8 @@ pub fn compare_with(
 ) -> Comparison {
     // Without a server, only equal names are known to mean the same table.
     let naming = Naming::flat(Case::Sensitive);
+
+    // Assume a database that has exactly the old tables, and a record of only the old version.
     let actual: Vec<_> = old.iter().map(without_history).collect();
     let version =
         Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
@@ -54,6 +56,8 @@ pub fn compare_with(
     let records = Records { versions: vec![version.clone()], ..Records::default() };
     let mut facts = Facts::new(kind, naming, records, new);
     facts.set_actual(actual);
+
+    // Decide as a service would that starts for the first time, beside the old version.
     let mut bridge = bridge::bridge(&Situation {
         facts: &facts,
         role: Role::Recorded,
@@ -73,24 +77,9 @@ pub fn compare_with(
         has_edition: edition.is_some(),
         is_external: &|_| false,
     });
-    for table in &facts.wanted {
-        let Some(old) = facts.table_of(table) else { continue };
-        for column in &table.columns {
-            if old.column(&column.name).is_some_and(|old| old.comment != column.comment) {
-                bridge.note(
-                    table,
-                    format!("change the comment of `{}`", column.name),
-                    Verdict::Now,
-                );
-            }
-        }
-        if old.comment != table.comment {
-            bridge.note(table, "change the comment".to_owned(), Verdict::Now);
-        }
-        if old.row_format != table.row_format || old.options != table.options {
-            bridge.note(table, "change the storage".to_owned(), Verdict::Now).costs(cost::MAY_COPY);
-        }
-    }
+    note_comments_and_storage(&facts, &mut bridge);
+
+    // The checks take their levels from a sync's role and settings.
     let settings = Settings {
         has_edition: edition.is_some(),
         numbered_enums: edition.cloned().unwrap_or_default(),
@@ -101,4 +90,23 @@ pub fn compare_with(
     let survey = Survey { facts, bridge, has_started: false };
     let findings = checks::predict(&release, &survey);
     Comparison { differences: survey.bridge.differences, findings }
+}
+
+/// Adds the changes of comments and storage options, which never wait for another version.
+fn note_comments_and_storage(facts: &Facts, bridge: &mut Bridge) {
+    for table in &facts.wanted {
+        let Some(old) = facts.table_of(table) else { continue };
+        for column in &table.columns {
+            if old.column(&column.name).is_some_and(|old| old.comment != column.comment) {
+                let change = format!("change the comment of `{}`", column.name);
+                bridge.note(table, change, Verdict::Now);
+            }
+        }
+        if old.comment != table.comment {
+            bridge.note(table, "change the comment".to_owned(), Verdict::Now);
+        }
+        if old.row_format != table.row_format || old.options != table.options {
+            bridge.note(table, "change the storage".to_owned(), Verdict::Now).costs(cost::MAY_COPY);
+        }
+    }
 }

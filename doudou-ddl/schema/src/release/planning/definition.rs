@@ -39,17 +39,13 @@ fn column(column: &Column) -> String {
 }
 
 fn rule(rule: Rule<'_>) -> String {
-    let part = |(part, number): (&IndexPart, u32)| {
-        let all = attributes!(part: IndexPart, prefix collation ops descending nulls; except key);
-        all.strip_prefix(", ").map(|all| format!("; part {number}: {all}"))
-    };
     let attributes = match rule {
         Rule::Index(index) => {
             let whole = attributes!(index: Index,
                 name method include options nulls_not_distinct is_constraint deferral parser
                 language key_block_size comment invisible;
                 except is_named kind parts condition);
-            whole + &index.parts.iter().zip(1..).filter_map(part).collect::<String>()
+            whole + &part_attributes(&index.parts)
         }
         Rule::Foreign(key) => attributes!(key: ForeignKey,
             references name on_delete on_delete_sets on_update match_full deferral not_valid
@@ -61,6 +57,19 @@ fn rule(rule: Rule<'_>) -> String {
         Rule::Exclusion(exclusion) => attributes!(exclusion: Exclusion, name; except definition),
     };
     format!("{}{attributes}", rule.text())
+}
+
+/// Lists the attributes of each part of an index that has any, as `; part 2: descending`.
+fn part_attributes(parts: &[IndexPart]) -> String {
+    let mut text = String::new();
+    for (at, part) in parts.iter().enumerate() {
+        let attributes =
+            attributes!(part: IndexPart, prefix collation ops descending nulls; except key);
+        if let Some(attributes) = attributes.strip_prefix(", ") {
+            text += &format!("; part {}: {attributes}", at + 1);
+        }
+    }
+    text
 }
 
 /// The value of an attribute.

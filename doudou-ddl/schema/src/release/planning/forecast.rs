@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Connection;
-use crate::declared::Table;
+use crate::declared::{Column, Table};
 use crate::naming::{Naming, TableKey};
 use crate::plan::{
-    Allow, Change, Edit, Effect, Error, Kept, Object, Options, Plan, Statement, Work, refused,
-    split_alter,
+    Allow, Change, Cost, Edit, Effect, Error, Kept, Object, Options, Plan, Statement, Work,
+    refused, split_alter,
 };
 use crate::release::bridge::{Bridge, Late};
 use crate::release::facts::Facts;
@@ -84,6 +84,9 @@ impl Release {
             renamed,
             ..Forecast::default()
         };
+
+        // Plan the way from the present tables to the final ones, and keep the part of it that the
+        // first plan doesn't make.
         let options = Options { replaced_views, ..self.options(&end, &facts) };
         match connection.plan(&end.tables, &options).await {
             Ok(plan) => {
@@ -110,7 +113,8 @@ impl Release {
         Ok(forecast)
     }
 
-    /// Takes the passes after the survey `first` without a database, until one has no tasks.
+    /// Simulates the pass of the survey `first` and those after it, until one has no tasks. It runs
+    /// no SQL.
     fn simulate(&self, connection: &Connection, first: &Survey) -> Simulation {
         let dialect = connection.dialect();
         let naming = first.naming();
@@ -123,10 +127,13 @@ impl Release {
         let mut stale = bridge.stale.clone();
         let mut replaced_views = BTreeSet::new();
         for _ in 0..HORIZON {
+            // Assume that the statements of the pass have run, and that its tasks repair all faults.
             let mut actual: Vec<_> = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
             for (task, table) in bridge.due_tasks(naming) {
                 statements.extend(task.statements(dialect, table));
+
+                // A transition keeps a record only if the last operation of its task stores one.
                 let transitions = &mut facts.records.transitions;
                 transitions.retain(|transition| transition.number != task.transition.number);
                 if let Some(Operation::Store(transition)) = task.operations(dialect, table).pop() {
@@ -145,6 +152,8 @@ impl Release {
                     _ => {}
                 }
             }
+
+            // Decide on the next pass from the simulated state.
             facts.set_actual(actual);
             bridge = release.decide(&facts);
             stale.extend(bridge.stale.clone());
@@ -208,6 +217,7 @@ impl Forecast {
         let naming = last.survey.naming();
         for later in &last.plan.statements {
             let key = naming.parse(&later.table);
+            // The task that replaces the view renames the table too.
             if later.effect() == Effect::Rename && replaced_views.contains(&key) {
                 continue;
             }
@@ -217,14 +227,10 @@ impl Forecast {
             let comment = rest.cost.as_ref().map(|cost| format!("/* {cost} */ "));
             self.statements.push(comment.unwrap_or_default() + &rest.sql);
 
-            if let Some(cost) = rest.cost.filter(|_| rest.is_heavy) {
-                let mut statement = later.clone();
-                statement.changes.retain(|change| {
-                    let name = change.object().kind_and_name().1;
-                    name.is_none_or(|name| mentions(&rest.sql, name))
-                });
-                let is_named = !statement.changes.is_empty();
-                self.heavy.push((if is_named { statement } else { later.clone() }, cost));
+            if rest.is_heavy
+                && let Some(cost) = rest.cost
+            {
+                self.heavy.push((with_changes_of(later, &rest.sql), cost));
             }
         }
     }
@@ -239,23 +245,39 @@ impl Forecast {
     }
 }
 
+/// Returns a copy of a statement without the changes of the named objects that `sql` doesn't
+/// mention. It keeps all changes if none would be left, because a statement needs one.
+fn with_changes_of(statement: &Statement, sql: &str) -> Statement {
+    let mut reduced = statement.clone();
+    reduced.changes.retain(|change| {
+        let name = change.object().kind_and_name().1;
+        name.is_none_or(|name| mentions(sql, name))
+    });
+    if reduced.changes.is_empty() { statement.clone() } else { reduced }
+}
+
 /// Returns the changes that `last` has and `first` lacks.
 fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
     let naming = last.survey.naming();
     let planned = naming.index(&last.survey.bridge.tables);
-    let is_later = |(table, change): &(&str, &Change)| {
+    let mut later = Vec::new();
+    for (table, change) in last.plan.changes_by_table() {
         let own = planned.get(&naming.parse(table)).copied();
-        // The first plan adds a column in a provisional form.
-        let is_same = |(name, other): (&str, &Change)| {
-            is_one_table(naming, name, table, own)
-                && other.object == change.object
-                && (other.edit == change.edit
-                    || matches!((&other.edit, &change.edit), (Edit::Add(_), Edit::Add(_))))
-        };
-        !first.changes_by_table().any(is_same)
-    };
-    let changes = last.plan.changes_by_table().filter(is_later);
-    changes.map(|(table, change)| (table.to_owned(), change.clone())).collect()
+        let is_in_first_plan = first.changes_by_table().any(|(earlier_table, earlier)| {
+            is_one_table(naming, earlier_table, table, own) && is_one_change(earlier, change)
+        });
+        if !is_in_first_plan {
+            later.push((table.to_owned(), change.clone()));
+        }
+    }
+    later
+}
+
+/// Whether a change of the first plan is the change `later` of the same table.
+fn is_one_change(earlier: &Change, later: &Change) -> bool {
+    // The first plan adds a column in a provisional form, so two additions may differ.
+    let are_additions = matches!((&earlier.edit, &later.edit), (Edit::Add(_), Edit::Add(_)));
+    earlier.object == later.object && (are_additions || earlier.edit == later.edit)
 }
 
 /// Whether the table `earlier` of the first plan is the table `later`, whose definition is `own`.
@@ -268,11 +290,13 @@ fn is_one_table(naming: &Naming, earlier: &str, later: &str, own: Option<&Table>
 /// backfilled column will be gone.
 fn is_loss(last: &Pass, late: &Late, table: &TableKey, change: &Change) -> bool {
     if let Object::Column(name) = change.object() {
-        let is_late = |(own, field): &(TableKey, String)| own == table && field == name;
         if last.survey.bridge.is_stale(table, name) {
             return false;
         }
-        if late.values.iter().chain(&late.names).any(is_late) && change.is_refused(&[]) {
+        // A change that waits for a `fill` isn't in the first plan, so its refusal shows only here.
+        let mut late_fields = late.values.iter().chain(&late.names);
+        let is_late = late_fields.any(|(own, field)| own == table && field == name);
+        if is_late && change.is_refused(&[]) {
             return true;
         }
     }
@@ -284,7 +308,7 @@ struct Remainder {
     sql: String,
     /// The cost as text, if rows are read or written.
     cost: Option<String>,
-    /// See [`Cost::is_heavy`](crate::plan::Cost::is_heavy).
+    /// See [`Cost::is_heavy`].
     is_heavy: bool,
 }
 
@@ -297,65 +321,93 @@ fn remainder(
 ) -> Option<Remainder> {
     let dialect = connection.dialect();
     let naming = connection.naming();
-    let earlier = first
+    let earlier: Vec<&Statement> = first
         .statements
         .iter()
-        .filter(|one| is_one_table(&naming, &one.table, &later.table, table));
-    if earlier.clone().any(|first| first.sql == later.sql) {
+        .filter(|statement| is_one_table(&naming, &statement.table, &later.table, table))
+        .collect();
+    if earlier.iter().any(|statement| statement.sql == later.sql) {
         return None;
     }
-    // The cost of `later` includes the first plan's changes, and the `NULL`s before the backfill.
-    let is_new = |change: &&Change| {
-        let mut done = earlier.clone().flat_map(|first| &first.changes);
-        !done.any(|done| done.object == change.object && done.edit == change.edit)
-    };
-    let new: Vec<_> = later.changes.iter().filter(is_new).map(|change| &change.edit).collect();
-    let is_light = |edit: &&Edit| {
-        dialect.requires_in_place() && matches!(edit, Edit::NotNull { .. } | Edit::Drop(_))
-    };
-    let is_spared = later.effect() != Effect::Rebuild && new.iter().all(is_light);
-    let mut cost = connection.cost(later).filter(|cost| cost.work != Work::None && !is_spared);
-    cost.iter_mut().for_each(|cost| cost.is_estimate |= new.len() < later.changes.len());
+
+    let mut new_edits = Vec::new();
+    for change in &later.changes {
+        let mut done = earlier.iter().flat_map(|statement| &statement.changes);
+        if !done.any(|done| done.object == change.object && done.edit == change.edit) {
+            new_edits.push(&change.edit);
+        }
+    }
+    let cost = remaining_cost(connection, later, &new_edits);
     let mut is_heavy = cost.is_some_and(|cost| cost.is_heavy());
     let mut cost = cost.map(|cost| cost.to_string());
-    let mut requires =
-        new.iter().any(|edit| matches!(edit, Edit::NotNull { is_required: true, .. }));
+
+    // Only an `ALTER TABLE` can be reduced to some of its clauses.
     let Some((head, clauses)) = split_alter(&later.sql) else {
         return Some(Remainder { sql: later.sql.clone(), cost, is_heavy });
     };
-    let changes = earlier.clone().flat_map(|first| &first.changes);
-    let added: Vec<_> = changes
-        .filter_map(|change| {
-            let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) else {
-                return None;
-            };
-            table?.column(name)
-        })
-        .collect();
-    let done: Vec<_> = earlier
-        .filter_map(|first| split_alter(&first.sql))
+    let added = added_columns(&earlier, table);
+    let done_clauses: Vec<&str> = earlier
+        .iter()
+        .filter_map(|statement| split_alter(&statement.sql))
         .flat_map(|(_, clauses)| clauses)
         .collect();
+
+    let mut sets_not_null =
+        new_edits.iter().any(|edit| matches!(edit, Edit::NotNull { is_required: true, .. }));
     let mut rest = Vec::new();
-    for clause in clauses.into_iter().filter(|clause| !done.contains(clause)) {
-        // The first plan has added the column in a provisional form, so this clause is rewritten.
-        let is_its_clause =
-            |name| clause.starts_with(&format!("ADD COLUMN {} ", dialect.identifier(name)));
-        let Some(column) = added.iter().find(|column| is_its_clause(&column.name)) else {
+    for clause in clauses.into_iter().filter(|clause| !done_clauses.contains(clause)) {
+        let added_column = added.iter().find(|column| {
+            clause.starts_with(&format!("ADD COLUMN {} ", dialect.identifier(&column.name)))
+        });
+        if let Some(column) = added_column {
+            // The first plan has added the column in a provisional form, so this clause is rewritten.
+            rest.extend(dialect.redefine(column, &clause["ADD COLUMN ".len()..]));
+            sets_not_null |= !column.nullable;
+        } else {
             rest.push(clause.to_owned());
-            continue;
-        };
-        rest.extend(dialect.redefine(column, &clause["ADD COLUMN ".len()..]));
-        requires |= !column.nullable;
+        }
     }
-    if requires && !is_heavy {
+    if rest.is_empty() {
+        return None;
+    }
+
+    // Making a column required reads or copies all rows, even if `later` as a whole wouldn't.
+    if sets_not_null && !is_heavy {
         is_heavy = !dialect.requires_in_place();
         let work = if is_heavy { "copies" } else { "scans" };
         cost = Some(format!("{work} the table (an estimate)"));
     }
-    (!rest.is_empty()).then(|| Remainder {
-        sql: format!("{head} {}", rest.join(", ")),
-        cost,
-        is_heavy,
-    })
+    Some(Remainder { sql: format!("{head} {}", rest.join(", ")), cost, is_heavy })
+}
+
+/// Returns the cost of `later` if only its `new_edits` are left to make. `None` if they need no
+/// work on the rows, or are only drops and `NOT NULL`s that the database makes in place.
+fn remaining_cost(connection: &Connection, later: &Statement, new_edits: &[&Edit]) -> Option<Cost> {
+    // The cost of `later` includes the first plan's changes, and the `NULL`s before the backfill.
+    let is_in_place = connection.dialect().requires_in_place();
+    let has_only_light_edits = new_edits
+        .iter()
+        .all(|edit| is_in_place && matches!(edit, Edit::NotNull { .. } | Edit::Drop(_)));
+    if has_only_light_edits && later.effect() != Effect::Rebuild {
+        return None;
+    }
+
+    let mut cost = connection.cost(later)?;
+    if cost.work == Work::None {
+        return None;
+    }
+    cost.is_estimate |= new_edits.len() < later.changes.len();
+    Some(cost)
+}
+
+/// Returns the columns that `statements` add, as their final `table` defines them.
+fn added_columns<'a>(statements: &[&Statement], table: Option<&'a Table>) -> Vec<&'a Column> {
+    let Some(table) = table else { return Vec::new() };
+    let mut added = Vec::new();
+    for change in statements.iter().flat_map(|statement| &statement.changes) {
+        if let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) {
+            added.extend(table.column(name));
+        }
+    }
+    added
 }

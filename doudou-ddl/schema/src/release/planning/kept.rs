@@ -1,9 +1,22 @@
 //! Keeps columns that no struct declares, by planning as if one did.
 
+use std::collections::HashMap;
+
 use crate::Connection;
+use crate::declared::Table;
+use crate::naming::{Naming, TableKey};
 use crate::plan::Error;
 use crate::release::Release;
 use crate::release::model::rule::Rule;
+
+/// The place of an existing column.
+struct Place<'a> {
+    /// The index of its table's struct in the sync's tables.
+    struct_index: usize,
+    actual: &'a Table,
+    /// The index of the column in `actual`.
+    column_index: usize,
+}
 
 impl Release {
     /// Leaves these columns as they are, with their indexes and constraints. Each is `table.column`.
@@ -21,42 +34,66 @@ impl Release {
         let existing = self.describe(connection, &self.tables).await?.tables;
         let naming = connection.naming();
         let existing = naming.index(&existing);
+
         for path in paths {
-            let found = self.tables.iter().enumerate().find_map(|(position, own)| {
-                let key = naming.of(own);
-                let actual =
-                    *existing.get(&key).or_else(|| existing.get(&naming.former(own).next()?))?;
-                let at = actual.columns.iter().position(|column| {
-                    self.is_path(&naming, path, &key, &format!(".{}", column.name))
-                })?;
-                Some((position, actual, at))
-            });
-            let Some((position, actual, at)) = found else {
+            let Some(Place { struct_index, actual, column_index }) =
+                self.find_column(&naming, &existing, path)
+            else {
                 return Err(Error::Options(format!(
                     "`{path}` can't be kept: no declared table has such a column; write `table.column`"
                 )));
             };
-            let own = &mut self.tables[position];
-            let column = &actual.columns[at];
-            if own.column(&column.name).is_some() {
-                continue;
-            }
-            let before = actual.columns[..at]
-                .iter()
-                .rev()
-                .find_map(|old| own.columns.iter().position(|field| field.name == old.name));
-            self.kept_columns.insert((naming.of(own), column.name.clone()));
-            own.columns.insert(before.map_or(0, |at| at + 1), column.clone());
-            for rule in Rule::all(actual).filter(|rule| rule.uses(&column.name)) {
-                if actual
-                    .columns
-                    .iter()
-                    .all(|old| !rule.uses(&old.name) || own.column(&old.name).is_some())
-                {
-                    rule.add_to(own);
-                }
+            let own = &mut self.tables[struct_index];
+            let column = &actual.columns[column_index];
+            if own.column(&column.name).is_none() {
+                self.kept_columns.insert((naming.of(own), column.name.clone()));
+                declare_column(own, actual, column_index);
             }
         }
         Ok(())
+    }
+
+    /// Finds the existing column that a user's `table.column` names.
+    fn find_column<'a>(
+        &self,
+        naming: &Naming,
+        existing: &HashMap<TableKey, &'a Table>,
+        path: &str,
+    ) -> Option<Place<'a>> {
+        for (struct_index, own) in self.tables.iter().enumerate() {
+            let key = naming.of(own);
+            // The table may still have its former name.
+            let actual = existing.get(&key).or_else(|| existing.get(&naming.former(own).next()?));
+            let Some(&actual) = actual else { continue };
+            for (column_index, column) in actual.columns.iter().enumerate() {
+                if self.is_path(naming, path, &key, &format!(".{}", column.name)) {
+                    return Some(Place { struct_index, actual, column_index });
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Adds a column of `actual` to its struct `own`, with its indexes and constraints.
+fn declare_column(own: &mut Table, actual: &Table, column_index: usize) {
+    let column = &actual.columns[column_index];
+
+    // Put it behind the nearest earlier column that has a field, so that the plan doesn't move it.
+    let previous_field = actual.columns[..column_index]
+        .iter()
+        .rev()
+        .find_map(|earlier| own.columns.iter().position(|field| field.name == earlier.name));
+    own.columns.insert(previous_field.map_or(0, |at| at + 1), column.clone());
+
+    // A rule can stay only if the struct has all of its columns.
+    for rule in Rule::all(actual).filter(|rule| rule.uses(&column.name)) {
+        let lacks_column = actual
+            .columns
+            .iter()
+            .any(|other| rule.uses(&other.name) && own.column(&other.name).is_none());
+        if !lacks_column {
+            rule.add_to(own);
+        }
     }
 }

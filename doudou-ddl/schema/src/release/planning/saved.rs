@@ -21,11 +21,11 @@ use crate::naming::{Naming, TableKey};
 use crate::plan::blocking::row_beyond;
 use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement, TableLock, Work};
 
-use crate::release::records::history;
+use crate::release::records::history::{self, Event};
 use crate::release::{Forecast, Pass, Release, fingerprint};
 
 /// The most rows for which a statement may cost more than the plan has estimated.
-const SMALL: u64 = 10_000;
+const SMALL_TABLE_ROWS: u64 = 10_000;
 
 /// The revision of the statements that are planned today. A plan without one has revision 0.
 ///
@@ -70,6 +70,55 @@ struct SavedStatement {
     details: Option<Details>,
 }
 
+impl SavedStatement {
+    /// Describes a statement of the connection's latest plan. `events` is the migration history, if
+    /// it could be read.
+    fn of(connection: &Connection, statement: &Statement, events: Option<&[Event]>) -> Self {
+        let needs_permission = statement.changes.iter().any(|change| change.allow.is_some());
+        let runs = match events {
+            Some(events) if needs_permission => {
+                let finished = events.iter().filter(|event| event.outcome == "done");
+                Some(finished.filter(|event| event.statements.contains(&statement.sql)).count())
+            }
+            _ => None,
+        };
+
+        let cost = connection.cost(statement);
+        let details = Details {
+            table: statement.table.clone(),
+            scans: cost.is_some_and(|cost| cost.work >= Work::Scan),
+            copies: cost.is_some_and(|cost| cost.work == Work::Rewrite),
+            blocks_reads: cost.is_some_and(|cost| cost.lock == Some(TableLock::AccessExclusive)),
+            is_estimate: cost.is_some_and(|cost| cost.is_estimate),
+        };
+        Self {
+            sql: statement.sql.clone(),
+            blocks_writes: cost.is_some_and(|cost| cost.blocks_writes()),
+            is_wrapped: cost.is_some_and(|cost| cost.is_wrapped),
+            runs,
+            details: Some(details),
+        }
+    }
+
+    /// Names a way in which this statement would run otherwise than the `reviewed` one, which has
+    /// the same SQL. [`excess`] compares their details.
+    fn deviation(&self, reviewed: &Self) -> Option<&'static str> {
+        if reviewed.runs.is_some() && self.runs > reviewed.runs {
+            // A plan that has been applied must not destroy data a second time.
+            Some("has run already")
+        } else if reviewed.is_wrapped && !self.is_wrapped {
+            Some("without --alter-wrapper")
+        } else if self.is_wrapped && !reviewed.is_wrapped {
+            Some("through --alter-wrapper")
+        } else if self.blocks_writes && !reviewed.blocks_writes {
+            Some("blocks writes")
+        } else {
+            None
+        }
+    }
+}
+
+/// The table and the cost of a statement.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Details {
     table: String,
@@ -80,14 +129,20 @@ struct Details {
 }
 
 impl Details {
-    /// Names the cost that the `reviewed` statement didn't have.
+    /// Names the cost that the `reviewed` statement didn't have. A cost that is only estimated now
+    /// doesn't count.
     fn excess(&self, reviewed: &Self) -> Option<&'static str> {
-        let all = [
-            (self.copies && !reviewed.copies, "copies the table"),
-            (self.scans && !reviewed.scans, "scans the table"),
-            (self.blocks_reads && !reviewed.blocks_reads, "blocks reads"),
-        ];
-        all.into_iter().find(|(is_new, _)| *is_new && !self.is_estimate).map(|(_, cost)| cost)
+        if self.is_estimate {
+            None
+        } else if self.copies && !reviewed.copies {
+            Some("copies the table")
+        } else if self.scans && !reviewed.scans {
+            Some("scans the table")
+        } else if self.blocks_reads && !reviewed.blocks_reads {
+            Some("blocks reads")
+        } else {
+            None
+        }
     }
 }
 
@@ -104,22 +159,32 @@ struct SavedChange {
 impl SavedChange {
     fn of(change: &Change) -> Self {
         let rows = change.at_stake.as_ref().and_then(|stake| stake.rows);
+        let edit = match &change.edit {
+            Edit::Add(_) => None,
+            edit => Some(fingerprint(&[&edit_text(edit)])),
+        };
         Self {
             object: change.object().to_string(),
-            edit: (!matches!(change.edit, Edit::Add(_)))
-                .then(|| fingerprint(&[&edit_text(&change.edit)])),
+            edit,
             is_destructive: change.is_destructive(),
             lost_rows: change.allow.map(|_| rows.unwrap_or(0)),
         }
     }
 
-    /// A drop is reviewed with all its rows, and any other loss only with those that were counted.
+    /// Whether the review of this change extends to `change`. A drop is reviewed with all its rows,
+    /// unless it had none. Any other loss is reviewed only with the rows that were counted.
     fn covers(&self, change: &Change) -> bool {
         let now = Self::of(change);
-        self.object == now.object
-            && (self.is_destructive || !now.is_destructive)
-            && (now.lost_rows <= self.lost_rows
-                || self.lost_rows > Some(0) && change.allow == Some(Allow::Drop))
+        if self.object != now.object || now.is_destructive && !self.is_destructive {
+            return false;
+        }
+        let may_grow = self.lost_rows > Some(0) && change.allow == Some(Allow::Drop);
+        may_grow || now.lost_rows <= self.lost_rows
+    }
+
+    /// Whether `now` makes the same edit to the same object. Any edit of a new object counts.
+    fn has_edit_of(&self, now: &Self) -> bool {
+        self.object == now.object && (self.edit.is_none() || self.edit == now.edit)
     }
 }
 
@@ -129,8 +194,46 @@ impl SavedPlan {
         if self.revision > 0 || later.is_empty() {
             return later == self.later;
         }
+        // Of revision 0, only the tasks can be compared: see `REVISION`.
         self.later.starts_with(&later[..tasks])
     }
+
+    /// Returns the reviewed changes of a table.
+    fn changes_of(&self, names: &SavedNames, table: &str) -> &[SavedChange] {
+        self.changes.get(&names.of(table)).map_or(&[][..], Vec::as_slice)
+    }
+
+    /// Returns a line for each edit of a column that this plan doesn't have. If the pass continues a
+    /// stopped run, the forecast and the replaced or dropped indexes are compared too.
+    fn unreviewed_edits(
+        &self,
+        names: &SavedNames,
+        pass: &Pass,
+        forecast: &Forecast,
+        is_continued: bool,
+    ) -> Vec<String> {
+        let mut changes: Vec<_> = pass.plan.changes_by_table().collect();
+        if is_continued {
+            changes.extend(forecast.whole.changes_by_table());
+        }
+
+        let mut lines = Vec::new();
+        for (table, change) in changes {
+            let is_column = matches!(change.object, Object::Column(_));
+            let ends_index = matches!(change.edit, Edit::Index { from: Some(_), .. });
+            let is_compared = is_column || is_continued && ends_index;
+            let serves_other_change = matches!(change.edit, Edit::Step(_) | Edit::Verify(_));
+            if !is_compared || serves_other_change {
+                continue;
+            }
+            let now = SavedChange::of(change);
+            if !self.changes_of(names, table).iter().any(|reviewed| reviewed.has_edit_of(&now)) {
+                lines.push(difference(table, change));
+            }
+        }
+        lines
+    }
+
     /// Notes that an earlier run has stopped, and left these tables. `None` if it was killed.
     pub fn resume(&mut self, tables: Option<Snapshot>) {
         self.is_begun = true;
@@ -150,16 +253,21 @@ impl Release {
         forecast: &Forecast,
     ) -> Result<SavedPlan, Error> {
         let names = SavedNames::new(pass.survey.naming(), &self.tables, None);
-        let tasks = pass.survey.bridge.tasks.iter();
-        let mut changes: BTreeMap<_, _> =
-            tasks.map(|task| (names.of(&task.table.to_string()), Vec::new())).collect();
-        changes.extend(
-            pass.survey.differences().iter().map(|change| (names.of(&change.table), Vec::new())),
-        );
+
+        // A table with a task or a difference is affected, even if no statement changes it.
+        let mut changes: BTreeMap<String, Vec<SavedChange>> = BTreeMap::new();
+        for task in &pass.survey.bridge.tasks {
+            changes.insert(names.of(&task.table.to_string()), Vec::new());
+        }
+        for difference in pass.survey.differences() {
+            changes.insert(names.of(&difference.table), Vec::new());
+        }
         for (table, change) in pass.plan.changes_by_table().chain(forecast.whole.changes_by_table())
         {
             changes.entry(names.of(table)).or_default().push(SavedChange::of(change));
         }
+
+        // The two snapshots depend on which tables are affected, so they are added afterwards.
         let mut saved = SavedPlan {
             revision: REVISION,
             statements: saved_statements(connection, pass).await,
@@ -186,85 +294,90 @@ impl Release {
     ) -> Result<Pass, Error> {
         self.options.has_former_statements = saved.revision == 0;
         Error::unless_saved(self.changed_structs(saved))?;
+
+        // Read the tables and plan again, to compare the result with the saved plan.
         let mut tables = self.tables_of(connection, saved).await?;
         tables.retain(|name, _| saved.tables.contains_key(name));
         let pass = self.plan_affected(connection, saved, allow).await?;
-        let now = saved_statements(connection, &pass).await;
-        let sql =
-            |all: &[SavedStatement]| all.iter().map(|one| one.sql.clone()).collect::<Vec<_>>();
-        let [before, after] = [sql(&saved.statements), sql(&now)];
+        let statements = saved_statements(connection, &pass).await;
         let forecast = self.forecast(connection, &pass).await?;
-        let later = without_costs(&forecast);
-        // A run that stopped between two statements can be recognised on any machine.
-        let is_rest = (before == after || before.ends_with(&after) && tables != saved.tables)
-            && (saved.has_forecast(&later, forecast.task_statements) || pass.is_empty());
+        let saved_sql = sql_of(&saved.statements);
+        let new_sql = sql_of(&statements);
+        let later_sql = without_costs(&forecast);
+
+        // A run that stopped between two statements can be recognised on any machine: the tables
+        // have changed, and the new statements are the last of the saved ones.
+        let is_tail = saved_sql.ends_with(&new_sql) && tables != saved.tables;
+        let is_rest_of_plan = (saved_sql == new_sql || is_tail)
+            && (saved.has_forecast(&later_sql, forecast.task_statements) || pass.is_empty());
+
+        // An earlier run explains why the tables differ from their snapshot. That doesn't apply to
+        // an unfinished run that was noted with `resume`, which has replaced the snapshot.
         let has_advanced = if saved.is_begun {
             pass.is_empty()
         } else {
-            is_rest && (after.len() < before.len() || pass.is_empty())
+            is_rest_of_plan && (new_sql.len() < saved_sql.len() || pass.is_empty())
         };
         let is_continued = has_advanced && !pass.is_empty();
+
+        // The tables must be as they were saved, except for the work of such a run.
         let mut differences = Vec::new();
         if !has_advanced {
             differences = compare("table", &saved.tables, &tables);
         } else if is_continued {
-            let done = &saved.statements[..before.len() - after.len()];
+            let done = &saved.statements[..saved_sql.len() - new_sql.len()];
             differences =
                 self.compare_untouched(pass.survey.naming(), done, &saved.tables, &tables);
         }
-        if !is_rest && !saved.is_begun {
-            differences.extend(lines(
-                "",
-                &[before, saved.later.clone()].concat(),
-                &[after, later].concat(),
-            ));
+
+        // The SQL must be the saved one. Only a resumed run may need other statements to finish.
+        if !is_rest_of_plan && !saved.is_begun {
+            let all_saved = [saved_sql, saved.later.clone()].concat();
+            let all_new = [new_sql, later_sql].concat();
+            differences.extend(differing_lines("", &all_saved, &all_new));
         }
-        for statement in &now {
-            let reviewed = saved.statements.iter().find(|one| one.sql == statement.sql);
-            let problem = match reviewed {
-                Some(one) if one.runs.is_some() && statement.runs > one.runs => "has run already",
-                Some(one) if one.is_wrapped && !statement.is_wrapped => "without --alter-wrapper",
-                Some(one) if !one.is_wrapped && statement.is_wrapped => "through --alter-wrapper",
-                Some(one) if !one.blocks_writes && statement.blocks_writes => "blocks writes",
-                Some(one) => match excess(connection, statement, one).await {
-                    Some(cost) => cost,
-                    None => continue,
-                },
-                None => continue,
+
+        // A saved statement must also run in the way that was reviewed.
+        for statement in &statements {
+            let reviewed = saved.statements.iter().find(|reviewed| reviewed.sql == statement.sql);
+            let Some(reviewed) = reviewed else { continue };
+            let problem = match statement.deviation(reviewed) {
+                Some(problem) => Some(problem),
+                None => excess(connection, statement, reviewed).await,
             };
-            differences.push(format!("+ {problem}: {}", statement.sql));
+            if let Some(problem) = problem {
+                differences.push(format!("+ {problem}: {}", statement.sql));
+            }
         }
+
+        // The later passes must not lose more than was reviewed.
         let names = SavedNames::new(pass.survey.naming(), &self.tables, Some(saved));
-        let reviewed = |table: &str| saved.changes.get(&names.of(table)).into_iter().flatten();
-        let drops = forecast
-            .losses
-            .iter()
-            .filter(|(table, change)| !reviewed(table).any(|one| one.covers(change)));
-        differences.extend(drops.map(|(table, change)| difference(table, change)));
-        // A killed run leaves no snapshot, and a continued one has changed some tables. There, only
-        // the edits show whether someone else was at work.
-        let later = forecast.whole.changes_by_table().filter(|_| is_continued);
-        let changes = pass.plan.changes_by_table().chain(later);
-        for (table, change) in changes.filter(|_| is_continued || saved.tables.is_empty()) {
-            let SavedChange { object, edit, .. } = SavedChange::of(change);
-            let is_rule = matches!(change.edit, Edit::Index { from: Some(_), .. });
-            if (matches!(change.object, Object::Column(_)) || is_continued && is_rule)
-                && !matches!(change.edit, Edit::Step(_) | Edit::Verify(_))
-                && !reviewed(table)
-                    .any(|one| one.object == object && (one.edit.is_none() || one.edit == edit))
-                && !differences.contains(&difference(table, change))
-            {
+        for (table, change) in &forecast.losses {
+            if !saved.changes_of(&names, table).iter().any(|reviewed| reviewed.covers(change)) {
                 differences.push(difference(table, change));
             }
         }
+
+        // A killed run leaves no snapshot, and a continued one has changed some tables. There, only
+        // the edits show whether another person or program has changed a table.
+        if is_continued || saved.tables.is_empty() {
+            for line in saved.unreviewed_edits(&names, &pass, &forecast, is_continued) {
+                if !differences.contains(&line) {
+                    differences.push(line);
+                }
+            }
+        }
+
         if !differences.is_empty() {
             // The account that saved the plan may not have seen the cause.
             differences.extend(pass.refusals().map(|refusal| format!("+ refused: {refusal}")));
         }
         Error::unless_saved(differences)?;
+
         // From now on, the first pass must stay as it is.
-        self.saved = Some(SavedPlan { statements: now, ..saved.clone() });
-        self.keep_to_saved(&pass).map(|()| pass)
+        self.saved = Some(SavedPlan { statements, ..saved.clone() });
+        self.keep_to_saved(&pass)?;
+        Ok(pass)
     }
 
     /// Compares the tables that the statements which are `done` can't have changed.
@@ -275,28 +388,45 @@ impl Release {
         saved: &Snapshot,
         now: &Snapshot,
     ) -> Vec<String> {
-        let touched = done.iter().map(|one| Some(naming.parse(&one.details.as_ref()?.table)));
-        let Some(touched) = touched.collect::<Option<BTreeSet<_>>>() else { return Vec::new() };
-        // A statement may have had the former name of its table.
-        let is_touched = |name: &TableName| {
-            let key = naming.key(name);
-            let own = naming.find(&self.tables, &key);
-            touched.contains(&key)
-                || own.is_some_and(|own| naming.former(own).any(|former| touched.contains(&former)))
-        };
-        // A table also changes with those that it names, and with a type that it shares.
-        let is_untouched = |own: &&Table| {
-            !is_touched(&own.full_name())
-                && !own.foreign_keys.iter().any(|key| is_touched(&key.parent))
-                && own.inherits.is_empty()
-                && own.partition_of.is_none()
-                && !own.columns.iter().any(|column| matches!(column.ty, Type::Enum { .. }))
-        };
-        let names = self.tables.iter().filter(is_untouched).map(|own| own.full_name().to_string());
-        let only = |all: &Snapshot| {
-            names.clone().filter_map(|name| Some((name.clone(), all.get(&name)?.clone()))).collect()
-        };
-        compare("table", &only(saved), &only(now))
+        let mut touched = BTreeSet::new();
+        for statement in done {
+            // The plan of an earlier release doesn't say which table a statement changes.
+            let Some(details) = &statement.details else { return Vec::new() };
+            touched.insert(naming.parse(&details.table));
+        }
+
+        let mut saved_untouched = Snapshot::new();
+        let mut now_untouched = Snapshot::new();
+        for own in &self.tables {
+            // A table also changes with those that it names, and with a type that it shares.
+            let may_have_changed = self.is_among(naming, &own.full_name(), &touched)
+                || own.foreign_keys.iter().any(|key| self.is_among(naming, &key.parent, &touched))
+                || !own.inherits.is_empty()
+                || own.partition_of.is_some()
+                || own.columns.iter().any(|column| matches!(column.ty, Type::Enum { .. }));
+            if may_have_changed {
+                continue;
+            }
+            let name = own.full_name().to_string();
+            if let Some(lines) = saved.get(&name) {
+                saved_untouched.insert(name.clone(), lines.clone());
+            }
+            if let Some(lines) = now.get(&name) {
+                now_untouched.insert(name, lines.clone());
+            }
+        }
+        compare("table", &saved_untouched, &now_untouched)
+    }
+
+    /// Whether `keys` has a table, under its present name or under a former one, which a statement
+    /// may have used.
+    fn is_among(&self, naming: &Naming, table: &TableName, keys: &BTreeSet<TableKey>) -> bool {
+        let key = naming.key(table);
+        if keys.contains(&key) {
+            return true;
+        }
+        let Some(own) = naming.find(&self.tables, &key) else { return false };
+        naming.former(own).any(|former| keys.contains(&former))
     }
 
     /// Plans a pass that leaves the tables alone which the saved plan doesn't affect.
@@ -310,11 +440,14 @@ impl Release {
         let naming = connection.naming();
         let names = SavedNames::new(&naming, &self.tables, Some(saved));
         let mut drifted: BTreeSet<_> =
-            pass.plan.statements.iter().map(|one| names.of(&one.table)).collect();
+            pass.plan.statements.iter().map(|statement| names.of(&statement.table)).collect();
         drifted.retain(|table| !saved.changes.contains_key(table));
         if drifted.is_empty() {
             return Ok(pass);
         }
+
+        // Replace the structs of those tables by their present definitions, so that the planner
+        // finds nothing to change there.
         for actual in self.describe(connection, &self.tables).await?.tables {
             let key = naming.of(&actual);
             if drifted.iter().any(|name| naming.parse(name) == key)
@@ -325,30 +458,43 @@ impl Release {
         }
         self.options.untouched_tables.clone_from(&drifted);
         let mut pass = self.plan(connection, allow).await?;
+
         let reason = "it differs from its struct, but the saved plan doesn't change it";
-        pass.plan
-            .kept
-            .extend(drifted.into_iter().map(|table| Kept { table, reason: reason.to_owned() }));
+        for table in drifted {
+            pass.plan.kept.push(Kept { table, reason: reason.to_owned() });
+        }
         Ok(pass)
     }
 
     /// Fails if a pass goes beyond the saved plan.
     pub(crate) fn keep_to_saved(&self, pass: &Pass) -> Result<(), Error> {
-        let Some(saved) = self.saved.as_ref().filter(|_| !pass.is_empty()) else { return Ok(()) };
-        let names = SavedNames::new(pass.survey.naming(), &self.tables, Some(saved));
+        let Some(saved) = &self.saved else { return Ok(()) };
+        if pass.is_empty() {
+            return Ok(());
+        }
         let mut differences = Vec::new();
-        let reviewed: BTreeSet<_> = saved.statements.iter().map(|one| &one.sql).collect();
-        let statements = pass.plan.statements.iter().filter(|_| !self.learned.has_changed);
-        differences.extend(
-            statements
-                .filter(|one| !reviewed.contains(&one.sql))
-                .map(|one| format!("+ {}", one.sql)),
-        );
+
+        // Only the first pass is held to its SQL, because the later ones could only be forecast.
+        if !self.learned.has_changed {
+            let reviewed: BTreeSet<_> =
+                saved.statements.iter().map(|statement| &statement.sql).collect();
+            for statement in &pass.plan.statements {
+                if !reviewed.contains(&statement.sql) {
+                    differences.push(format!("+ {}", statement.sql));
+                }
+            }
+        }
+
+        // Every pass is held to the saved changes. An unaffected table may have none at all.
+        let names = SavedNames::new(pass.survey.naming(), &self.tables, Some(saved));
         for (table, change) in pass.plan.changes_by_table() {
             let is_covered = saved.changes.get(&names.of(table)).is_some_and(|reviewed| {
-                reviewed.iter().any(|one| one.covers(change)) || is_incidental(change, reviewed)
+                reviewed.iter().any(|saved_change| saved_change.covers(change))
+                    || is_incidental(change, reviewed)
             });
-            differences.extend((!is_covered).then(|| difference(table, change)));
+            if !is_covered {
+                differences.push(difference(table, change));
+            }
         }
         Error::unless_saved(differences)
     }
@@ -378,7 +524,10 @@ impl Release {
         let mut before = saved.structs.clone();
         let mut now = self.structs(saved);
         let mut lines = Vec::new();
-        for name in before.keys().chain(now.keys()).cloned().collect::<BTreeSet<_>>() {
+
+        // Take the unaffected structs out, so that `compare` doesn't show their hashes.
+        let names: BTreeSet<String> = before.keys().chain(now.keys()).cloned().collect();
+        for name in names {
             if saved.changes.contains_key(&name) {
                 continue;
             }
@@ -395,46 +544,49 @@ impl Release {
         [compare("struct", &before, &now), lines].concat()
     }
 
+    /// Returns the definitions of the structs, with only a hash for those that `saved` doesn't affect.
     fn structs(&self, saved: &SavedPlan) -> Snapshot {
-        let entry = |table: &Table| {
+        let mut structs = Snapshot::new();
+        for table in &self.tables {
             let name = table.full_name().to_string();
             let mut lines = definition(table);
             if !saved.changes.contains_key(&name) {
-                lines = vec![format!(
-                    "definition with the checksum {}",
-                    fingerprint(&[&lines.concat()])
-                )];
+                let checksum = fingerprint(&[&lines.concat()]);
+                lines = vec![format!("definition with the checksum {checksum}")];
             }
-            (name, lines)
-        };
-        self.tables.iter().map(entry).collect()
+            structs.insert(name, lines);
+        }
+        structs
     }
 }
 
+/// Returns the line of [`Error::Outdated`] for a change that wasn't reviewed.
 fn difference(table: &str, change: &Change) -> String {
-    let rows = change
-        .at_stake
-        .as_ref()
-        .and_then(|stake| Some(format!("; {}: {}", stake.cause, stake.rows?)));
-    format!("+ {table}: {change}{}", rows.unwrap_or_default())
+    if let Some(stake) = &change.at_stake
+        && let Some(rows) = stake.rows
+    {
+        return format!("+ {table}: {change}; {}: {rows}", stake.cause);
+    }
+    format!("+ {table}: {change}")
 }
 
 /// Whether a change that needs no permission only serves the reviewed ones, as the removal of a
 /// half-built index does.
 fn is_incidental(change: &Change, reviewed: &[SavedChange]) -> bool {
     let object = change.object();
-    let is_listed = reviewed.iter().any(|one| one.object == object.to_string());
-    let is_copy = matches!(object, Object::Rows | Object::Columns | Object::Constraints);
     let is_harmless =
         change.allow.is_none() || change.risk == Risk::MayFail && !change.is_refused(&[]);
+    if !is_harmless {
+        return false;
+    }
+
+    let is_listed = reviewed.iter().any(|saved_change| saved_change.object == object.to_string());
     // The passes after a table's rename may also rename what a later one drops.
     let only_renames = change.follows_rename
         || matches!((object, &change.edit), (Object::Index(_), Edit::Rename { .. }));
-    is_harmless
-        && (is_listed
-            || only_renames
-            || object.kind_and_name().1.is_some_and(is_helper)
-            || is_copy && !change.is_destructive())
+    let is_temporary = object.kind_and_name().1.is_some_and(is_helper);
+    let is_copy = matches!(object, Object::Rows | Object::Columns | Object::Constraints);
+    is_listed || only_renames || is_temporary || is_copy && !change.is_destructive()
 }
 
 /// Finds the name under which a saved plan lists a table: that of its struct, also during a rename.
@@ -467,36 +619,19 @@ impl SavedNames {
     }
 }
 
+/// Returns the statements of a pass, each with its cost and its earlier runs.
 async fn saved_statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatement> {
-    // The account may lack the right to read it.
+    // The account may lack the right to read the history.
     let events = history::read(connection, u32::MAX).await.ok();
-    let save = |statement: &Statement| {
-        let cost = connection.cost(statement);
-        SavedStatement {
-            sql: statement.sql.clone(),
-            blocks_writes: cost.is_some_and(|cost| cost.blocks_writes()),
-            is_wrapped: cost.is_some_and(|cost| cost.is_wrapped),
-            runs: events
-                .as_ref()
-                .filter(|_| statement.changes.iter().any(|change| change.allow.is_some()))
-                .map(|all| {
-                    all.iter()
-                        .filter(|event| {
-                            event.outcome == "done" && event.statements.contains(&statement.sql)
-                        })
-                        .count()
-                }),
-            details: Some(Details {
-                table: statement.table.clone(),
-                scans: cost.is_some_and(|cost| cost.work >= Work::Scan),
-                copies: cost.is_some_and(|cost| cost.work == Work::Rewrite),
-                blocks_reads: cost
-                    .is_some_and(|cost| cost.lock == Some(TableLock::AccessExclusive)),
-                is_estimate: cost.is_some_and(|cost| cost.is_estimate),
-            }),
-        }
-    };
-    pass.plan.statements.iter().map(save).collect()
+    let mut statements = Vec::new();
+    for statement in &pass.plan.statements {
+        statements.push(SavedStatement::of(connection, statement, events.as_deref()));
+    }
+    statements
+}
+
+fn sql_of(statements: &[SavedStatement]) -> Vec<String> {
+    statements.iter().map(|statement| statement.sql.clone()).collect()
 }
 
 /// Names the cost that a statement has beyond the reviewed one. An account that can't try a
@@ -506,38 +641,54 @@ async fn excess(
     now: &SavedStatement,
     reviewed: &SavedStatement,
 ) -> Option<&'static str> {
-    let (now, reviewed) = now.details.as_ref().zip(reviewed.details.as_ref())?;
+    let now = now.details.as_ref()?;
+    let reviewed = reviewed.details.as_ref()?;
     let cost = now.excess(reviewed)?;
     if !reviewed.is_estimate {
         return Some(cost);
     }
+
+    // A table that can't be counted is taken for a large one.
     let table = connection.dialect().table(&TableName { namespace: None, name: now.table.clone() });
-    (!matches!(connection.count(&row_beyond(&table, SMALL)).await, Ok(None))).then_some(cost)
+    let row = connection.count(&row_beyond(&table, SMALL_TABLE_ROWS)).await;
+    let is_small = matches!(row, Ok(None));
+    if is_small { None } else { Some(cost) }
 }
 
 /// Returns the forecast without its comments, which depend on the rights of the account.
 fn without_costs(forecast: &Forecast) -> Vec<String> {
-    let bare = |sql: &String| {
-        sql[lexer::code(sql, Syntax::COMMON).next().map_or(0, |first| first.start)..].to_owned()
-    };
-    forecast.statements.iter().map(bare).collect()
-}
-
-fn compare(kind: &str, saved: &Snapshot, now: &Snapshot) -> Vec<String> {
-    let of_table = |name: &String| {
-        let [saved, now] = [saved, now].map(|all| all.get(name).map_or(&[][..], Vec::as_slice));
-        lines(&format!("{kind} `{name}`: "), saved, now)
-    };
-    saved.keys().chain(now.keys()).collect::<BTreeSet<_>>().into_iter().flat_map(of_table).collect()
-}
-
-/// Returns the lines that only one side has.
-fn lines(label: &str, saved: &[String], now: &[String]) -> Vec<String> {
-    let mut found = Vec::new();
-    for (sign, own, other) in [('-', saved, now), ('+', now, saved)] {
-        let only = own.iter().filter(|line| !other.contains(line));
-        found.extend(only.map(|line| format!("{sign} {label}{line}")));
+    let mut statements = Vec::new();
+    for sql in &forecast.statements {
+        let start = lexer::code(sql, Syntax::COMMON).next().map_or(0, |token| token.start);
+        statements.push(sql[start..].to_owned());
     }
-    found.extend((found.is_empty() && saved != now).then(|| format!("+ {label}another order")));
+    statements
+}
+
+/// Returns the lines in which two snapshots differ. `kind` is the word for their entries: `table`
+/// or `struct`.
+fn compare(kind: &str, saved: &Snapshot, now: &Snapshot) -> Vec<String> {
+    let names: BTreeSet<&String> = saved.keys().chain(now.keys()).collect();
+    let mut found = Vec::new();
+    for name in names {
+        let saved_lines = saved.get(name).map_or(&[][..], Vec::as_slice);
+        let new_lines = now.get(name).map_or(&[][..], Vec::as_slice);
+        found.extend(differing_lines(&format!("{kind} `{name}`: "), saved_lines, new_lines));
+    }
+    found
+}
+
+/// Returns the lines that only one side has, or a remark if only their order differs.
+fn differing_lines(label: &str, saved: &[String], now: &[String]) -> Vec<String> {
+    let mut found = Vec::new();
+    for line in saved.iter().filter(|line| !now.contains(line)) {
+        found.push(format!("- {label}{line}"));
+    }
+    for line in now.iter().filter(|line| !saved.contains(line)) {
+        found.push(format!("+ {label}{line}"));
+    }
+    if found.is_empty() && saved != now {
+        found.push(format!("+ {label}another order"));
+    }
     found
 }

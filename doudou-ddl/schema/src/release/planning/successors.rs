@@ -11,15 +11,23 @@ use crate::release::model::rule::Rule;
 /// indexes and constraints has a successor in `planned`.
 pub(super) fn only_ends_renames(survey: &Survey, actual: &Table, planned: &Table) -> bool {
     let key = survey.naming().of(planned);
-    let transitions = survey.facts.transitions_of(planned, actual).into_iter();
-    let renames: Vec<_> = transitions
-        .filter_map(|transition| Some((transition.twin()?, &*transition.target)))
-        .filter(|(old, _)| survey.bridge.is_stale(&key, old))
-        .collect();
-    let has_successor =
-        |old: Rule<'_>| Rule::all(planned).any(|new| succeeds(survey, &renames, old, new));
-    !renames.is_empty()
-        && Rule::all(actual).all(|old| is_implied(actual, old) || has_successor(old))
+    // The old and the new column of each finished rename.
+    let mut renames: Vec<(&str, &str)> = Vec::new();
+    for transition in survey.facts.transitions_of(planned, actual) {
+        if let Some(old) = transition.twin()
+            && survey.bridge.is_stale(&key, old)
+        {
+            renames.push((old, &*transition.target));
+        }
+    }
+    if renames.is_empty() {
+        return false;
+    }
+
+    Rule::all(actual).all(|old| {
+        is_implied(actual, old)
+            || Rule::all(planned).any(|new| succeeds(survey, &renames, old, new))
+    })
 }
 
 /// Whether a rule is the index that a server has made for a foreign key of `table`.
@@ -33,23 +41,28 @@ fn is_implied(table: &Table, rule: Rule<'_>) -> bool {
 
 /// Whether `new` is the rule `old` after the `renames` of columns, and after a rename of its parent.
 fn succeeds(survey: &Survey, renames: &[(&str, &str)], old: Rule<'_>, new: Rule<'_>) -> bool {
-    let naming = survey.naming();
-    let column = |name: &str| {
+    let final_column = |name: &str| {
         let rename = renames.iter().find(|(old, _)| *old == name);
         rename.map_or(name, |(_, new)| new).to_owned()
     };
-    let parent = |name: &str| {
-        let key = naming.parse(name);
-        let mut structs = survey.facts.wanted.iter();
-        let renamed = structs.find(|own| naming.former(own).next().as_ref() == Some(&key));
-        renamed.map_or(key, |own| naming.of(own)).as_str().to_owned()
-    };
+    let final_parent = |name: &str| final_table_name(survey, name);
 
-    let mut old_text = old.text_with(&column, &parent).bare();
+    let mut old_text = old.text_with(&final_column, &final_parent).bare();
+    // `text_with` doesn't replace the names within SQL expressions.
     if old.has_expressions() {
         for (old_name, new_name) in renames.iter().filter(|(name, _)| old.uses(name)) {
             old_text = old_text.replace(&old_name.to_lowercase(), &new_name.to_lowercase());
         }
     }
-    old_text == new.text_with(&str::to_owned, &parent).bare() && of_rule(old) == of_rule(new)
+    let new_text = new.text_with(&str::to_owned, &final_parent).bare();
+    old_text == new_text && of_rule(old) == of_rule(new)
+}
+
+/// Returns the text of a table's key, after its rename if a struct has `name` as its former name.
+fn final_table_name(survey: &Survey, name: &str) -> String {
+    let naming = survey.naming();
+    let key = naming.parse(name);
+    let mut structs = survey.facts.wanted.iter();
+    let renamed = structs.find(|own| naming.former(own).next().as_ref() == Some(&key));
+    renamed.map_or(key, |own| naming.of(own)).as_str().to_owned()
 }

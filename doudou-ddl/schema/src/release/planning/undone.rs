@@ -31,7 +31,8 @@ pub fn undone_declarations(
                 lines.push(format!("{name}: `{}` loses its default", field.name));
             }
             if !kind.capacity(own, column).holds(&kind.capacity(own, field)) {
-                let [from, to] = [field, column].map(|column| kind.type_name(own, column));
+                let from = kind.type_name(own, field);
+                let to = kind.type_name(own, column);
                 lines.push(format!("{name}: `{}` changes from {from} to {to}", field.name));
             }
         }

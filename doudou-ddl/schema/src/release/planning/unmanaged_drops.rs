@@ -8,8 +8,8 @@ use std::collections::HashMap;
 
 use super::successors::only_ends_renames;
 use crate::Connection;
-use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
+use crate::declared::{ForeignKey, Table};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::release::model::expression::mentions;
 use crate::release::model::likeness::Renames;
@@ -22,6 +22,8 @@ use crate::release::records::store::Records;
 use crate::release::survey::{TableStatements, describe};
 use crate::release::{Pass, Release, Role, Survey};
 
+/// Reviews each change that takes something away from a table, and updates its permission, its lost
+/// constraints and its hint. Sets [`TableStatements::actual`] for those tables.
 pub(crate) async fn review(
     release: &Release,
     connection: &mut Connection,
@@ -31,15 +33,19 @@ pub(crate) async fn review(
     let Pass { survey, plan, allow, .. } = pass;
     let kind = connection.kind();
     let naming = survey.naming();
-    let mut dropping: Vec<_> = changed_tables
-        .iter_mut()
-        .filter(|changed_table| {
-            changed_table
-                .changes(plan)
-                .any(|change| change.is_destructive() || Removal::of(change).is_some())
-        })
-        .collect();
-    dropping.retain(|changed_table| changed_table.planned.is_some());
+
+    // Select the tables that stay, but lose something.
+    let mut dropping: Vec<&mut TableStatements> = Vec::new();
+    for changed_table in changed_tables {
+        let loses_something = changed_table
+            .changes(plan)
+            .any(|change| change.is_destructive() || Removal::of(change).is_some());
+        if loses_something && changed_table.planned.is_some() {
+            dropping.push(changed_table);
+        }
+    }
+
+    // A shallow survey hasn't read their definitions.
     let mut described = Vec::new();
     if survey.facts.is_shallow && !dropping.is_empty() {
         let tables = dropping
@@ -53,46 +59,46 @@ pub(crate) async fn review(
         .chain(&survey.facts.actual)
         .map(|table| (naming.of(table), table))
         .collect();
+
     let has_records = survey.facts.records.has_versions || release.settings.begins_records;
+    let has_edition = release.settings.has_edition;
     for changed_table in dropping {
+        // The changes are copied, because the loop below edits one while it looks at the others.
         let all: Vec<_> = changed_table.changes(plan).cloned().collect();
         let Some(planned) = &changed_table.planned else { continue };
         let actual = existing.get(&changed_table.key).copied().cloned().unwrap_or_default();
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
-        let has_edition = release.settings.has_edition;
-
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         let keeps_all_rules = only_ends_renames(survey, actual, planned);
+
         for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
+                // A rule that goes on under the new name of its column is no loss.
                 let removes_rule =
                     matches!(Removal::of(change), Some(Removal::Rule(_) | Removal::Constraints(_)));
                 change.follows_rename |= keeps_all_rules && removes_rule;
                 if change.follows_rename {
                     continue;
                 }
+
                 change.lost_constraints = origins.lost_constraints(change);
                 change.has_namesake = origins.has_namesake(change);
                 if release.role != Role::Command && !origins.concerns_service(release, change) {
                     continue;
                 }
+
                 // Don't let `--allow-drop` permit a change that existing rows or dependent objects block.
-                if !change.is_refused(&[])
-                    && change.allow.is_none()
+                let runs_without_flag = !change.is_refused(&[]) && change.allow.is_none();
+                if runs_without_flag
                     && let Some(what) = origins.unmanaged_part(connection, change).await?
                 {
                     change.risk = Risk::LosesData;
                     change.allow = Some(Allow::Drop);
                     change.is_permitted = release.allows_drop(naming, &naming.parse(table), change);
                     if change.is_refused(allow) {
-                        let cure = if change.object == Object::Partitions {
-                            "if a job maintains them, remove `partition_by`, which leaves all as they are"
-                        } else {
-                            "to keep that, declare it as `inspect --format rust` shows"
-                        };
-                        change.hint = format!("; no struct is known to have made {what}: {cure}");
+                        change.hint = unmanaged_hint(change, &what);
                     }
                 } else if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                     && change.is_refused(allow)
@@ -104,6 +110,16 @@ pub(crate) async fn review(
         }
     }
     Ok(())
+}
+
+/// Returns the hint for a refused change that drops `what`, which no struct is known to have made.
+fn unmanaged_hint(change: &Change, what: &str) -> String {
+    let advice = if change.object == Object::Partitions {
+        "if a job maintains them, remove `partition_by`, which leaves all as they are"
+    } else {
+        "to keep that, declare it as `inspect --format rust` shows"
+    };
+    format!("; no struct is known to have made {what}: {advice}")
 }
 
 /// The evidence of who created the objects of one table.
@@ -120,13 +136,13 @@ struct Origins<'a> {
 }
 
 impl Origins<'_> {
-    /// Returns the other edits of the object of a change, and its own.
+    /// Returns all edits of the object of a change, including its own.
     fn edits(&self, change: &Change) -> impl Iterator<Item = &Edit> {
         self.all.iter().filter(|other| other.object == change.object).map(|other| &other.edit)
     }
 
     /// Whether the plan creates an object of the same name.
-    fn returns(&self, change: &Change) -> bool {
+    fn is_recreated(&self, change: &Change) -> bool {
         self.edits(change)
             .any(|edit| matches!(edit, Edit::Add(_) | Edit::Index { to: Some(_), .. }))
     }
@@ -143,53 +159,87 @@ impl Origins<'_> {
         Rule::all(self.actual).find(|rule| rule.name().is_some_and(|own| same_name(own, name)))
     }
 
+    /// Names the constraints that end with a change, so that the table accepts rows which it has
+    /// rejected so far.
     fn lost_constraints(&self, change: &Change) -> Vec<String> {
+        let Some(removal) = Removal::of(change) else { return Vec::new() };
         let object = change.object();
-        let name = object.kind_and_name().1;
-        let is_renamed = |old: Rule<'_>| {
-            let mut rules = Rule::all(self.planned).filter(|_| change.sign() == Sign::Remove);
-            // An index and a foreign key may have the same name.
-            matches!(old, Rule::Foreign(_)) == matches!(object, Object::ForeignKey(_))
-                && rules.any(|new| {
-                    [old.text().bare(), future_text(old, self.planned)].contains(&new.text().bare())
-                })
-        };
-        // SQLite stores the name of an index behind that of its table.
-        let short_name = name.and_then(|name| name.rsplit('.').next());
-        let mut named = Rule::all(self.actual)
-            .filter(|rule| name.is_some() && [name, short_name].contains(&rule.name()));
-        let stays = name.is_some_and(is_helper)
-            || !matches!(object, Object::Column(_)) && named.any(is_renamed);
-        let is_lost = match Removal::of(change).filter(|_| !stays) {
-            Some(Removal::Constraints(dropped)) => return dropped.to_vec(),
-            Some(Removal::ColumnCheck(_)) => {
-                let is_lost = matches!(change.edit, Edit::Check { to: None, .. });
-                return is_lost.then(|| format!("check of the {object}")).into_iter().collect();
+        let is_temporary = object.kind_and_name().1.is_some_and(is_helper);
+        if is_temporary || self.has_equal_successor(change) {
+            return Vec::new();
+        }
+
+        match removal {
+            Removal::Constraints(dropped) => dropped.to_vec(),
+            Removal::ColumnCheck(_) if matches!(change.edit, Edit::Check { to: None, .. }) => {
+                vec![format!("check of the {object}")]
             }
-            Some(Removal::PrimaryKey | Removal::Rule(_)) => {
-                if let Edit::Index { from: Some(old), .. } = &change.edit {
-                    let constrains = |edit: &Edit| matches!(edit, Edit::Index { to: Some(new), .. } if new.is_constraint);
-                    old.is_constraint && !self.edits(change).any(constrains)
-                } else {
-                    change.sign() == Sign::Remove
-                        && !matches!(object, Object::Index(_))
-                        && !self.returns(change)
+            Removal::PrimaryKey | Removal::Rule(_) if self.ends_constraint(change) => {
+                vec![object.to_string()]
+            }
+            Removal::ColumnCheck(_)
+            | Removal::PrimaryKey
+            | Removal::Rule(_)
+            | Removal::Partitions
+            | Removal::Column(_)
+            | Removal::Collation(_) => Vec::new(),
+        }
+    }
+
+    /// Whether a change drops an index or a constraint that the planned table still has, under
+    /// another name or on renamed columns.
+    fn has_equal_successor(&self, change: &Change) -> bool {
+        let object = change.object();
+        let Some(name) = object.kind_and_name().1 else { return false };
+        if change.sign() != Sign::Remove || matches!(object, Object::Column(_)) {
+            return false;
+        }
+
+        // SQLite stores the name of an index behind that of its table.
+        let short_name = name.rsplit('.').next();
+        for old in Rule::all(self.actual) {
+            let has_name = [Some(name), short_name].contains(&old.name());
+            // An index and a foreign key may have the same name.
+            let has_kind =
+                matches!(old, Rule::Foreign(_)) == matches!(object, Object::ForeignKey(_));
+            if has_name && has_kind {
+                let texts = [old.text().bare(), future_text(old, self.planned)];
+                if Rule::all(self.planned).any(|new| texts.contains(&new.text().bare())) {
+                    return true;
                 }
             }
-            Some(Removal::Partitions | Removal::Column(_) | Removal::Collation(_)) | None => false,
-        };
-        is_lost.then(|| object.to_string()).into_iter().collect()
+        }
+        false
+    }
+
+    /// Whether the key, index or constraint of a change rejects rows, and no constraint of the same
+    /// name takes its place.
+    fn ends_constraint(&self, change: &Change) -> bool {
+        if let Edit::Index { from: Some(old), .. } = &change.edit {
+            let stays_constraint = self
+                .edits(change)
+                .any(|edit| matches!(edit, Edit::Index { to: Some(new), .. } if new.is_constraint));
+            return old.is_constraint && !stays_constraint;
+        }
+        change.sign() == Sign::Remove
+            && !matches!(change.object, Object::Index(_))
+            && !self.is_recreated(change)
     }
 
     /// Whether a service needs the review. It drops nothing undeclared, but a declared plain index
     /// would replace a unique one of the same name.
     fn concerns_service(&self, release: &Release, change: &Change) -> bool {
-        let records = &self.survey.facts.records;
-        let own = records.version(&release.version.id).iter().count();
-        matches!(change.edit, Edit::Index { .. })
+        let replaces_unique_index = matches!(change.edit, Edit::Index { .. })
             && !change.lost_constraints.is_empty()
-            && self.returns(change)
-            && records.declarations(self.planned).count() > own
+            && self.is_recreated(change);
+        if !replaces_unique_index {
+            return false;
+        }
+
+        // The table must have a declaration besides this version's own.
+        let records = &self.survey.facts.records;
+        let own_records = usize::from(records.version(&release.version.id).is_some());
+        records.declarations(self.planned).count() > own_records
     }
 
     /// Names what a change drops, if no struct is known to have made it.
@@ -199,45 +249,25 @@ impl Origins<'_> {
         change: &Change,
     ) -> Result<Option<String>, Error> {
         let Self { actual, planned, .. } = *self;
-        let records = &self.survey.facts.records;
-        let mut declared = records.declarations(planned);
         let Some(removal) = Removal::of(change) else { return Ok(None) };
+        // Such a database's planner protects unmanaged objects itself.
         if connection.kind().checks_unmanaged() {
             return Ok(None);
         }
+
         let is_unmanaged = match removal {
             Removal::Partitions => {
-                let names = records.unmanaged_partitions(planned, actual);
+                let names = self.survey.facts.records.unmanaged_partitions(planned, actual);
                 return Ok(names.map(|names| format!("the partitions {names}")));
             }
             Removal::Collation(name) => {
-                let is_unmanaged = self.has_records
-                    && self.survey.facts.has_undeclared_collation(planned, actual, name);
-                return Ok(is_unmanaged.then(|| "the collation".to_owned()));
+                self.has_records
+                    && self.survey.facts.has_undeclared_collation(planned, actual, name)
             }
             Removal::PrimaryKey => planned.primary_key.is_none(),
             // Any other column needs the permission for its values.
-            Removal::Column(name) => {
-                self.has_records
-                    && actual.column(name).is_some_and(|column| column.generated.is_some())
-                    && declared.all(|used| used.column(name).is_none())
-            }
-            // A column has only one check of its own, which the server may have respelled.
-            Removal::ColumnCheck(name) => {
-                let name = planned
-                    .column(name)
-                    .and_then(|field| field.renamed_from.as_deref())
-                    .filter(|_| actual.column(name).is_none())
-                    .unwrap_or(name);
-                let mut checks = declared
-                    .flat_map(|used| &used.rules)
-                    .filter(|rule| rule.kind == RuleKind::Check);
-                self.has_records
-                    && actual.checks.iter().any(|check| {
-                        mentions(&check.expression, name) && !self.is_declared(Rule::Check(check))
-                    })
-                    && !checks.any(|check| check.uses(name))
-            }
+            Removal::Column(name) => self.has_records && self.is_undeclared_generated_column(name),
+            Removal::ColumnCheck(name) => self.has_records && self.has_undeclared_check(name),
             Removal::Rule(Some(name)) => {
                 let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
                 let table = self.survey.naming().of(actual);
@@ -246,9 +276,41 @@ impl Origins<'_> {
             }
             Removal::Rule(None) | Removal::Constraints(_) => false,
         };
-        Ok(is_unmanaged.then(|| "it".to_owned()))
+        if !is_unmanaged {
+            return Ok(None);
+        }
+        let what = if matches!(removal, Removal::Collation(_)) { "the collation" } else { "it" };
+        Ok(Some(what.to_owned()))
     }
 
+    /// Whether an existing column is generated, and no recorded struct has a field for it.
+    fn is_undeclared_generated_column(&self, name: &str) -> bool {
+        let is_computed = self.actual.column(name).is_some_and(|column| column.generated.is_some());
+        let mut declarations = self.survey.facts.records.declarations(self.planned);
+        is_computed && declarations.all(|used| used.column(name).is_none())
+    }
+
+    /// Whether the column of the field `name` has a check that no struct has declared.
+    fn has_undeclared_check(&self, name: &str) -> bool {
+        // Before its rename, the column and its check have the former name.
+        let former = self.planned.column(name).and_then(|field| field.renamed_from.as_deref());
+        let name = match former {
+            Some(former) if self.actual.column(name).is_none() => former,
+            _ => name,
+        };
+        let has_unknown_check = self.actual.checks.iter().any(|check| {
+            mentions(&check.expression, name) && !self.is_declared(Rule::Check(check))
+        });
+
+        // A column has only one check of its own, which the server may have respelled. So any
+        // recorded check on the column counts as its declaration.
+        let declarations = self.survey.facts.records.declarations(self.planned);
+        let mut recorded = declarations.flat_map(|used| &used.rules);
+        has_unknown_check && !recorded.any(|rule| rule.kind == RuleKind::Check && rule.uses(name))
+    }
+
+    /// Whether an existing rule [comes from a struct](is_known), or uses the old column of a
+    /// finished rename.
     fn is_declared(&self, rule: Rule<'_>) -> bool {
         let key = self.survey.naming().of(self.planned);
         let mut stale = self.survey.bridge.stale.iter();
@@ -259,57 +321,71 @@ impl Origins<'_> {
     /// Whether the index or constraint `name`, which a change drops or replaces, came from a struct.
     fn is_own_rule(&self, change: &Change, name: &str) -> bool {
         let rule = self.rule(name);
-        let has_default_name = is_generated(name, rule, self.actual);
-        let is_edited = self.returns(change);
+        let is_recreated = self.is_recreated(change);
         if is_helper(name)
-            || is_edited && change.lost_constraints.is_empty()
+            || is_recreated && change.lost_constraints.is_empty()
             || rule.is_some_and(|rule| self.is_declared(rule))
             || self.belongs_to_declared_key(change, name)
         {
             return true;
         }
+
+        // Without records, the name is the only evidence.
+        let has_default_name = is_default_name(name, rule, self.actual);
         if !self.has_records {
             // With the edition, a name doesn't prove that a struct has declared a unique index.
             let is_unique =
                 matches!(change.object, Object::Index(_)) && !change.lost_constraints.is_empty();
-            let loses_column = |other: &Change| {
-                matches!((other.object(), &other.edit), (Object::Column(column), Edit::Drop(_))
-                    if rule.is_some_and(|rule| rule.uses(column)))
-            };
-            let needs_proof = self.has_edition && is_unique && !self.all.iter().any(loses_column);
-            return (is_edited || has_default_name) && !needs_proof;
+            let loses_column = rule.is_some_and(|rule| self.drops_column_of(rule));
+            let needs_proof = self.has_edition && is_unique && !loses_column;
+            return (is_recreated || has_default_name) && !needs_proof;
         }
-        // A description omits default names, so each unnamed rule of the same kind may be this one.
-        let may_be_it = |rule: &Rule<'_>| match rule {
-            Rule::Index(index) => {
-                matches!(change.object, Object::Index(_))
-                    && !index.is_named
-                    && self.actual.indexes.contains(index)
+
+        // With records, a default name isn't enough: a declaration must account for the rule too.
+        if !has_default_name {
+            return false;
+        }
+        match rule {
+            // An unsigned field implies a check of its range.
+            Some(Rule::Check(_)) => {
+                let mut columns = self.actual.columns.iter();
+                columns.any(|column| name.ends_with(&format!("_{}_range", column.name)))
             }
-            Rule::Foreign(key) => matches!(change.object, Object::ForeignKey(_)) && !key.is_named,
-            Rule::Check(check) => matches!(change.object, Object::Check(_)) && check.name.is_none(),
-            Rule::Exclusion(_) => false,
+            // A foreign key implies an index.
+            Some(rule) => !rule.restricts() && name.starts_with("fk_") && self.had_key(rule),
+            None => self.unnamed_rules(change, name).into_iter().all(|rule| self.is_declared(rule)),
+        }
+    }
+
+    /// Whether the plan drops a column that a rule uses.
+    fn drops_column_of(&self, rule: Rule<'_>) -> bool {
+        self.all.iter().any(|change| match (change.object(), &change.edit) {
+            (Object::Column(column), Edit::Drop(_)) => rule.uses(column),
+            _ => false,
+        })
+    }
+
+    /// Returns the existing rules that may be the object `name` of a change. A description omits
+    /// default names, so that is each unnamed rule of the same kind.
+    fn unnamed_rules(&self, change: &Change, name: &str) -> Vec<Rule<'_>> {
+        let mut rules: Vec<_> = Rule::all(self.actual).collect();
+        rules.retain(|rule| match (*rule, change.object()) {
+            (Rule::Index(index), Object::Index(_)) => {
+                !index.is_named && self.actual.indexes.contains(index)
+            }
+            (Rule::Foreign(key), Object::ForeignKey(_)) => !key.is_named,
+            (Rule::Check(check), Object::Check(_)) => check.name.is_none(),
+            _ => false,
+        });
+
+        // If `name` is the name of a rule behind that of its table, the others are ruled out.
+        let has_name = |rule: &Rule<'_>| {
+            rule.name().is_some_and(|own| name == format!("{}_{own}", self.actual.name))
         };
-        has_default_name
-            && match rule {
-                // These are implied by an unsigned field and by a foreign key.
-                Some(Rule::Check(_)) => self
-                    .actual
-                    .columns
-                    .iter()
-                    .any(|column| name.ends_with(&format!("_{}_range", column.name))),
-                Some(rule) => !rule.restricts() && name.starts_with("fk_") && self.had_key(rule),
-                None => {
-                    let mut all: Vec<_> = Rule::all(self.actual).filter(may_be_it).collect();
-                    let is_it = |rule: &Rule<'_>| {
-                        rule.name().is_some_and(|own| name == format!("{}_{own}", self.actual.name))
-                    };
-                    if all.iter().any(is_it) {
-                        all.retain(is_it);
-                    }
-                    all.into_iter().all(|rule| self.is_declared(rule))
-                }
-            }
+        if rules.iter().any(has_name) {
+            rules.retain(has_name);
+        }
+        rules
     }
 
     /// Whether a change drops a declared foreign key, or the index that the server has made for it.
@@ -339,42 +415,51 @@ pub(crate) fn is_helper(name: &str) -> bool {
 ///
 /// `rule` is the existing index or constraint with that name; it may be `None`, because a table's
 /// description can omit default names.
-fn is_generated(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
+fn is_default_name(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
     let table = &*actual.name;
 
     // pt-online-schema-change puts underscores before the names of constraints.
     let name = name.trim_start_matches('_');
+    if actual.foreign_keys.iter().any(|key| is_default_name_of_key(name, key, table)) {
+        return true;
+    }
+
+    // The stem is the name without a number at its end.
     let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
     // A generated name that would be too long contains only the start of the table's name, so
     // compare only the first 20 characters.
     let is_conventional = name.starts_with(&format!("{table:.20}"))
         && ["_idx", "_key", "_fkey", "_check", "_range"].iter().any(|end| stem.ends_with(end));
-    let is_of_key = actual.foreign_keys.iter().any(|key| {
-        let columns: Vec<_> = key.columns.iter().map(String::as_str).collect();
-        let long =
-            qualified(&foreign_key_name(&key.columns, &key.parent.name, &key.references), table);
-        let parts = key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
-        is_key_name(name, &columns, table, &format!("_{}", key.references.join("_")))
-            || name == hashed(&long, parts, &format!("{table} {}", key.parent.name))
-    });
     let is_of_check = stem == "CONSTRAINT_"
         || stem.ends_with("_chk_")
         || stem == format!("{table}_check")
         || actual.columns.iter().any(|column| stem == format!("{table}_{}_check", column.name));
-    is_of_key
-        || match rule {
-            Some(Rule::Index(index)) => {
-                index.default_names().iter().any(|own| same_name(own, name))
-                    || is_key_name(name, &index.columns().collect::<Vec<_>>(), table, "")
-            }
-            Some(Rule::Foreign(_) | Rule::Exclusion(_)) => false,
-            Some(Rule::Check(_)) => is_of_check || is_conventional && stem.ends_with("_range"),
-            None => is_of_check || is_conventional,
+
+    match rule {
+        Some(Rule::Index(index)) => {
+            index.default_names().iter().any(|own| same_name(own, name))
+                || is_key_name(name, &index.columns().collect::<Vec<_>>(), table, "")
         }
+        Some(Rule::Foreign(_) | Rule::Exclusion(_)) => false,
+        Some(Rule::Check(_)) => is_of_check || is_conventional && stem.ends_with("_range"),
+        None => is_of_check || is_conventional,
+    }
+}
+
+/// Whether `name` is the default name of a foreign key of `table`, in full or in its hashed form.
+fn is_default_name_of_key(name: &str, key: &ForeignKey, table: &str) -> bool {
+    let columns: Vec<_> = key.columns.iter().map(String::as_str).collect();
+    if is_key_name(name, &columns, table, &format!("_{}", key.references.join("_"))) {
+        return true;
+    }
+
+    let long = qualified(&foreign_key_name(&key.columns, &key.parent.name, &key.references), table);
+    let parts = key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
+    name == hashed(&long, parts, &format!("{table} {}", key.parent.name))
 }
 
 /// Whether `name` is the name that doudou generates for a foreign key on `columns`. The key's index
-/// has the same name.
+/// has the same name. `end` is the part for the referenced columns, or empty if they are unknown.
 fn is_key_name(name: &str, columns: &[&str], table: &str, end: &str) -> bool {
     let Some(rest) = name.strip_prefix("fk_") else { return false };
     let columns = columns.join("_");
@@ -388,12 +473,15 @@ fn is_key_name(name: &str, columns: &[&str], table: &str, end: &str) -> bool {
 fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
     let text = rule.text();
     let future = future_text(rule, planned);
-    Rule::all(planned).any(|own| own.text().bare() == future && of_rule(own) == of_rule(rule))
-        || records.declarations(planned).flat_map(|used| &used.rules).any(|known| {
-            // A plain index also counts as declared if it is the temporary substitute for a
-            // postponed unique index.
-            text.may_be(known) || known.bare() == text.bare() || known.without_uniqueness() == text
-        })
+    if Rule::all(planned).any(|own| own.text().bare() == future && of_rule(own) == of_rule(rule)) {
+        return true;
+    }
+
+    // A plain index also counts as declared if it is the temporary substitute for a postponed
+    // unique index.
+    records.declarations(planned).flat_map(|used| &used.rules).any(|known| {
+        text.may_be(known) || known.bare() == text.bare() || known.without_uniqueness() == text
+    })
 }
 
 /// Returns the bare text of an existing rule after the renames of columns in `planned`.

@@ -4,15 +4,14 @@
 //! What `bridge` has left out already, such as an input of the table's own trigger, doesn't get here.
 
 use super::{Pass, Survey, TableStatements};
-use crate::naming::TableKey;
-
 use crate::declared::{Column, Table};
+use crate::naming::TableKey;
 use crate::plan::{Allow, Change, Edit, Object, Risk};
 use crate::release::Release;
 use crate::release::bridge::Late;
 use crate::release::model::expression::mentions;
 use crate::release::model::reads::Reads;
-use crate::release::model::transition::{Action, Stage};
+use crate::release::model::transition::{Action, Stage, Transition};
 
 /// The table, column, name or values that a change takes away.
 #[derive(Clone, Copy)]
@@ -35,6 +34,7 @@ enum Destroyed<'a> {
 }
 
 impl<'a> Destroyed<'a> {
+    /// Returns `None` if the change takes nothing away that a `fill` could read.
     fn by(change: &'a Change) -> Option<Self> {
         // A narrower type may respell values that the count takes for equal, as `1.5000` and `1.50`.
         let has_rows = change.at_stake.as_ref().is_none_or(|stake| stake.rows != Some(0));
@@ -99,39 +99,32 @@ impl Release {
         let mut readers = Vec::new();
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
-            let mut add = |column, sql, need| {
-                let reads = Reads::new(sql, [&own.name, &actual.name], &facts.code);
-                readers.push(Reader { own, column, sql, reads, need });
-            };
+            let names = [&*own.name, &*actual.name];
+
+            // A backfill evaluates the `fill` of a field.
             for field in &own.columns {
                 if let Some(sql) = &field.fill
                     && let Some(need) = self.need_of_backfill(survey, own, actual, field)
                 {
-                    add(&field.name, sql, need);
+                    let reads = Reads::new(sql, names, &facts.code);
+                    readers.push(Reader { own, column: &field.name, sql, reads, need });
                 }
             }
+
+            // A trigger evaluates one on each write.
             for transition in facts.transitions_of(own, actual) {
-                if !transition.is_fill()
-                    || !transition.has_trigger
-                    || transition.stage != Stage::Open
+                if let Some(need) = need_of_trigger(survey, transition)
+                    && let Some(sql) = last_known_fill(survey, own, &transition.target)
                 {
-                    continue;
-                }
-                let mut tasks = survey.bridge.tasks.iter();
-                let ends = tasks.any(|task| task.transition.number == transition.number);
-                let need = if ends { Need::EndingTrigger } else { Need::LastingTrigger };
-                // The field may have lost its `fill` since.
-                let declared = own.column(&transition.target).and_then(|field| field.fill.as_ref());
-                let recorded = facts.records.declarations(own);
-                let recorded = recorded.filter_map(|used| used.fills.get(&transition.target));
-                if let Some(sql) = declared.or(recorded.last()) {
-                    add(&transition.target, sql, need);
+                    let reads = Reads::new(sql, names, &facts.code);
+                    readers.push(Reader { own, column: &transition.target, sql, reads, need });
                 }
             }
         }
         readers
     }
 
+    /// Returns the reason why a backfill may still evaluate the `fill` of `field`, if there is one.
     fn need_of_backfill(
         &self,
         survey: &Survey,
@@ -139,25 +132,31 @@ impl Release {
         actual: &Table,
         field: &Column,
     ) -> Option<Need> {
+        // During a table's rename, its tasks and its plan may have either name.
         let keys = [own, actual].map(|table| survey.naming().of(table));
-        let mut tasks = survey.bridge.tasks.iter().filter(|task| keys.contains(&task.key));
-        let has_tasks = tasks.clone().next().is_some();
-        if tasks.any(|task| {
+        let tasks: Vec<_> =
+            survey.bridge.tasks.iter().filter(|task| keys.contains(&task.key)).collect();
+        let has_tasks = !tasks.is_empty();
+        let is_due = tasks.iter().any(|task| {
             matches!(task.action, Action::Fill(_)) && task.transition.target == field.name
-        }) {
+        });
+        if is_due {
             return Some(Need::Backfill);
         }
-        let is_filled =
-            |key: &TableKey| self.learned.filled.contains(&(key.clone(), field.name.clone()));
+
         let planned = keys.iter().find_map(|key| survey.planned(key))?.column(&field.name);
         let stored =
             actual.column(&field.name).or_else(|| actual.column(field.renamed_from.as_ref()?));
         match (stored, planned) {
-            // The table first ends an earlier transition.
+            // The column is added by a later pass, because the table first ends an earlier transition.
             (None, None) if has_tasks => Some(Need::Backfill),
+            // The column has yet to become required.
             (Some(old), Some(new)) if old.nullable && !field.nullable => {
-                let has_run = keys.iter().any(is_filled);
-                (has_run && !new.nullable || has_tasks).then_some(Need::Repeat)
+                let has_run = keys
+                    .iter()
+                    .any(|key| self.learned.filled.contains(&(key.clone(), field.name.clone())));
+                let becomes_required_now = has_run && !new.nullable;
+                if becomes_required_now || has_tasks { Some(Need::Repeat) } else { None }
             }
             _ => None,
         }
@@ -165,45 +164,81 @@ impl Release {
 
     /// Adds the changes of a pass that must wait to `learned`. Returns whether there are new ones.
     pub(crate) fn learn_order(&mut self, pass: &Pass) -> bool {
-        let readers = self.readers(&pass.survey);
+        let survey = &pass.survey;
+        let readers = self.readers(survey);
         if readers.is_empty() {
             return false;
         }
         let changed_tables = TableStatements::all(pass);
         let before = self.learned.late.clone();
-        let Late { table_drops, columns, partitions, values, names, tables } =
-            &mut self.learned.late;
-        let own_name =
-            |actual: &Table| Some(pass.survey.naming().of(struct_of(&pass.survey, actual)?));
+        let late = &mut self.learned.late;
+
         let mut loses_values = false;
         for Clash { reader, actual, destroyed, .. } in clashes(pass, &changed_tables, &readers) {
-            let field = |name: &str| Some((own_name(actual)?, name.to_owned()));
+            // That trigger outlasts this sync, so no later pass would be any better. The check
+            // `destroyed-source` refuses the change.
+            if reader.need == Need::LastingTrigger {
+                continue;
+            }
+
+            // `Late` knows a table by the name of its struct. A dropped table has none.
+            let table = struct_key(survey, actual);
+            let field = |name: &str| Some((table.clone()?, name.to_owned()));
             match destroyed {
-                // No later pass of this sync would be any better.
-                _ if reader.need == Need::LastingTrigger => {}
-                Destroyed::Table => *table_drops = true,
-                Destroyed::Partitions => partitions.extend(own_name(actual)),
+                Destroyed::Table => late.table_drops = true,
+                Destroyed::Partitions => late.partitions.extend(table),
                 Destroyed::Column(name) => {
-                    columns.extend(field(name));
-                    let inputs = renamed_inputs(&pass.survey, actual, name);
-                    names.extend(inputs.into_iter().filter_map(field));
+                    late.columns.extend(field(name));
+                    // A generated column that stays needs its inputs under their present names.
+                    let inputs = renamed_inputs(survey, actual, name);
+                    late.names.extend(inputs.into_iter().filter_map(field));
                 }
-                Destroyed::TableName => tables.extend(own_name(actual)),
-                Destroyed::ColumnName { new, .. } => names.extend(field(new)),
-                Destroyed::Label { column, .. } => values.extend(field(column)),
+                Destroyed::TableName => late.tables.extend(table),
+                Destroyed::ColumnName { new, .. } => late.names.extend(field(new)),
+                Destroyed::Label { column, .. } => late.values.extend(field(column)),
                 Destroyed::Values(_) => loses_values = true,
             }
         }
+
         // All lossy conversions wait together, because a foreign key may join their columns.
-        for changed_table in changed_tables.iter().filter(|_| loses_values) {
-            let table = pass.survey.facts.existing(&changed_table.key).and_then(own_name);
-            for destroyed in changed_table.changes(&pass.plan).filter_map(Destroyed::by) {
-                if let (Some(table), Destroyed::Values(name)) = (&table, destroyed) {
-                    values.insert((table.clone(), name.to_owned()));
-                }
+        if loses_values {
+            postpone_lossy_conversions(pass, &changed_tables, late);
+        }
+        *late != before
+    }
+}
+
+/// Returns the reason why the trigger of a transition evaluates a `fill`, if it has such a trigger.
+fn need_of_trigger(survey: &Survey, transition: &Transition) -> Option<Need> {
+    let has_fill_trigger =
+        transition.is_fill() && transition.has_trigger && transition.stage == Stage::Open;
+    if !has_fill_trigger {
+        return None;
+    }
+    let has_task =
+        survey.bridge.tasks.iter().any(|task| task.transition.number == transition.number);
+    Some(if has_task { Need::EndingTrigger } else { Need::LastingTrigger })
+}
+
+/// Returns the `fill` of a column of the struct `own`. The field may have lost it since its trigger
+/// was created, and then the last record that has one counts.
+fn last_known_fill<'a>(survey: &'a Survey, own: &'a Table, column: &str) -> Option<&'a String> {
+    let declared = own.column(column).and_then(|field| field.fill.as_ref());
+    let declarations = survey.facts.records.declarations(own);
+    let recorded = declarations.filter_map(|used| used.fills.get(column)).last();
+    declared.or(recorded)
+}
+
+/// Adds to `late` each column that loses values in a pass.
+fn postpone_lossy_conversions(pass: &Pass, changed_tables: &[TableStatements], late: &mut Late) {
+    for changed_table in changed_tables {
+        let Some(actual) = pass.survey.facts.existing(&changed_table.key) else { continue };
+        let Some(table) = struct_key(&pass.survey, actual) else { continue };
+        for change in changed_table.changes(&pass.plan) {
+            if let Some(Destroyed::Values(name)) = Destroyed::by(change) {
+                late.values.insert((table.clone(), name.to_owned()));
             }
         }
-        self.learned.late != before
     }
 }
 
@@ -220,10 +255,15 @@ fn renamed_inputs<'a>(survey: &'a Survey, actual: &Table, name: &str) -> Vec<&'a
     fields.filter(is_input).map(|field| &*field.name).collect()
 }
 
+/// Returns the struct of an existing table, which must be one of the survey's own values.
 fn struct_of<'a>(survey: &'a Survey, actual: &Table) -> Option<&'a Table> {
-    let is_its =
-        |own: &&Table| survey.facts.table_of(own).is_some_and(|its| std::ptr::eq(its, actual));
-    survey.facts.wanted.iter().find(is_its)
+    let facts = &survey.facts;
+    facts.wanted.iter().find(|own| facts.table_of(own).is_some_and(|its| std::ptr::eq(its, actual)))
+}
+
+/// Returns the key that the struct of an existing table gives it.
+fn struct_key(survey: &Survey, actual: &Table) -> Option<TableKey> {
+    struct_of(survey, actual).map(|own| survey.naming().of(own))
 }
 
 /// Returns each change of a pass that destroys what one of the `readers` needs.
@@ -233,19 +273,21 @@ pub(crate) fn clashes<'a>(
     readers: &'a [Reader<'a>],
 ) -> Vec<Clash<'a>> {
     let mut found = Vec::new();
-    for changed_table in changed_tables.iter().filter(|_| !readers.is_empty()) {
+    if readers.is_empty() {
+        return found;
+    }
+
+    let is_atomic = pass.survey.facts.kind.alters_by_copy();
+    for changed_table in changed_tables {
         let Some(actual) = pass.survey.facts.existing(&changed_table.key) else { continue };
         let table = TableWithReaders { actual, planned: changed_table.planned.as_ref(), readers };
-        let is_atomic = pass.survey.facts.kind.alters_by_copy();
         for change in changed_table.changes(&pass.plan) {
             let Some(destroyed) = Destroyed::by(change) else { continue };
-            let needs = |reader: &&Reader<'_>| table.is_needed(reader, destroyed, is_atomic);
-            found.extend(readers.iter().filter(needs).map(|reader| Clash {
-                reader,
-                actual,
-                change,
-                destroyed,
-            }));
+            for reader in readers {
+                if table.is_needed(reader, destroyed, is_atomic) {
+                    found.push(Clash { reader, actual, change, destroyed });
+                }
+            }
         }
     }
     found
@@ -265,46 +307,63 @@ impl TableWithReaders<'_> {
     ///
     /// A rename comes first if any `fill` has the new name, because that one would fail otherwise.
     fn is_needed(&self, reader: &Reader<'_>, destroyed: Destroyed<'_>, is_atomic: bool) -> bool {
-        let Self { actual, planned, readers } = *self;
+        let Self { actual, readers, .. } = *self;
         let Reader { reads, need, .. } = reader;
-        let new_name = planned.map_or(&*actual.name, |table| &table.name);
-        let table = [&*actual.name, new_name];
-        let is_own = reads.is_owner(&actual.name);
-        let has_column = |name: &str| planned.is_some_and(|table| table.column(name).is_some());
-        let reads_values = |name: &str| {
-            let former = planned.and_then(|table| table.column(name)?.renamed_from.as_deref());
-            let mut names = former.into_iter().chain([name]);
-            *need == Need::Backfill
-                && !(is_own && reader.column == name)
-                && names.any(|name| reads.may_read_column(actual, new_name, name))
-        };
+        let new_name = self.new_name();
         match destroyed {
             Destroyed::Table | Destroyed::Partitions => reads.may_read_table(actual),
             Destroyed::Column(name) => {
+                let is_own_table = reads.is_owner(&actual.name);
                 let is_safe = match need {
                     Need::Backfill => false,
-                    Need::Repeat => is_own && is_atomic,
-                    Need::EndingTrigger | Need::LastingTrigger => is_own,
+                    // The same statement drops this column and makes the filled one required.
+                    Need::Repeat => is_own_table && is_atomic,
+                    // `bridge` has kept the inputs that the table's own trigger needs.
+                    Need::EndingTrigger | Need::LastingTrigger => is_own_table,
                 };
                 // A planner may drop a generated column to add it again.
-                !is_safe && !has_column(name) && reads.may_read_column(actual, new_name, name)
+                !is_safe && !self.will_have(name) && reads.may_read_column(actual, new_name, name)
             }
-            Destroyed::Values(name) => reads_values(name),
+            Destroyed::Values(name) => self.backfill_reads(reader, name),
             Destroyed::TableName => {
                 reads.names_table(&actual.name)
                     && !readers.iter().any(|other| other.reads.names_table(new_name))
             }
             Destroyed::ColumnName { old, new } => {
-                let has_new = |other: &Reader<'_>| {
-                    other.reads.names_column(table, new)
+                let table_names = [&*actual.name, new_name];
+                let is_new_name_used = readers.iter().any(|other| {
+                    other.reads.names_column(table_names, new)
                         || other.reads.is_owner(&actual.name) && other.column == new
-                };
-                reads.names_column(table, old) && !has_column(old) && !readers.iter().any(has_new)
+                });
+                reads.names_column(table_names, old) && !self.will_have(old) && !is_new_name_used
             }
             Destroyed::Label { column, old, new } => {
-                let quotes = |label| reader.sql.contains(&format!("'{label}'"));
-                reads_values(column) && quotes(old) && !quotes(new)
+                let quotes_only_old_label = reader.sql.contains(&format!("'{old}'"))
+                    && !reader.sql.contains(&format!("'{new}'"));
+                quotes_only_old_label && self.backfill_reads(reader, column)
             }
         }
+    }
+
+    /// Returns the name of the table after the plan. A dropped table keeps its present one.
+    fn new_name(&self) -> &str {
+        &self.planned.unwrap_or(self.actual).name
+    }
+
+    /// Whether the table has a column with this name after the plan.
+    fn will_have(&self, column: &str) -> bool {
+        self.planned.is_some_and(|table| table.column(column).is_some())
+    }
+
+    /// Whether the reader is a due backfill that may read a column, under its new or its former
+    /// name. The column that it fills doesn't count.
+    fn backfill_reads(&self, reader: &Reader<'_>, column: &str) -> bool {
+        let is_filled_column = reader.reads.is_owner(&self.actual.name) && reader.column == column;
+        if reader.need != Need::Backfill || is_filled_column {
+            return false;
+        }
+        let former = self.planned.and_then(|table| table.column(column)?.renamed_from.as_deref());
+        let mut names = former.into_iter().chain([column]);
+        names.any(|name| reader.reads.may_read_column(self.actual, self.new_name(), name))
     }
 }

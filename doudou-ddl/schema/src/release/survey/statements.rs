@@ -24,27 +24,32 @@ pub(crate) struct TableStatements {
 }
 
 impl TableStatements {
+    /// Groups the statements of a pass, in the order of the tables' keys. New tables are left out.
     pub(crate) fn all(Pass { plan, survey, .. }: &Pass) -> Vec<Self> {
         let naming = survey.naming();
-        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        let mut groups = BTreeMap::<TableKey, Vec<usize>>::new();
         for (at, statement) in plan.statements.iter().enumerate() {
             groups.entry(naming.parse(&statement.table)).or_default().push(at);
         }
 
-        let planned = naming.index(&survey.bridge.tables);
+        let planned_tables = naming.index(&survey.bridge.tables);
         let mut all = Vec::new();
         for (key, statement_indexes) in groups {
-            let has =
-                |effect| statement_indexes.iter().any(|at| plan.statements[*at].effect() == effect);
-            let (stored, planned) = match planned.get(&key) {
-                _ if has(Effect::Drop) => {
-                    (parse_name(&plan.statements[statement_indexes[0]].table), None)
+            let effects: Vec<_> =
+                statement_indexes.iter().map(|&at| plan.statements[at].effect()).collect();
+            let mut planned = None;
+            let stored = if effects.contains(&Effect::Drop) {
+                parse_name(&plan.statements[statement_indexes[0]].table)
+            } else if let Some(&table) = planned_tables.get(&key)
+                && !effects.contains(&Effect::Create)
+            {
+                planned = Some(table.clone());
+                match former_name(table) {
+                    Some(former) if effects.contains(&Effect::Rename) => former,
+                    _ => table.full_name(),
                 }
-                Some(&table) if !has(Effect::Create) => {
-                    let former = former_name(table).filter(|_| has(Effect::Rename));
-                    (former.unwrap_or_else(|| table.full_name()), Some(table.clone()))
-                }
-                _ => continue,
+            } else {
+                continue;
             };
             all.push(Self {
                 key: naming.key(&stored),

@@ -11,13 +11,20 @@ use crate::{Declaration, Zone};
 pub(crate) const STAMPS: &str = "^(gmt_)?(creat|updat|modif|insert)";
 
 /// The most columns that a warning names.
-const NAMED: usize = 5;
+const MAX_NAMED_COLUMNS: usize = 5;
+
+/// The largest lead on UTC that a zone can explain: that of +14:00, and a small margin.
+const MAX_LEAD_MINUTES: i64 = 14 * 60 + 5;
+/// The smallest distance in the future at which a time counts as a sign of another zone.
+const MIN_SECONDS_AHEAD: i64 = 20 * 60;
 
 /// The contradictions of a zone, and their cures.
 pub(crate) struct Mismatch<'a> {
     zone: &'a Zone,
     declaration: &'a Declaration,
+    /// The facts that contradict the zone, each as a clause.
     signs: Vec<String>,
+    /// The advice, as whole sentences.
     cures: Vec<String>,
 }
 
@@ -33,18 +40,19 @@ impl<'a> Mismatch<'a> {
     }
 
     /// Takes the newest time of some columns, in minutes from the present time in UTC. A time in the
-    /// future is a sign if some zone explains it.
+    /// future is a sign if some zone explains it. Only the first such column is reported.
     pub(crate) fn add_rows(&mut self, columns: impl IntoIterator<Item = (String, i64)>) {
         let now = Timestamp::now().as_second();
-        let mut future =
-            columns.into_iter().filter(|column| column.1 <= 14 * 60 + 5).filter_map(|column| {
-                let seconds =
-                    column.1 * 60 - i64::from(self.zone.offset_of_local(now + column.1 * 60));
-                (seconds >= 20 * 60).then_some((column.0, seconds as i32))
-            });
-        let Some((column, seconds)) = future.next() else { return };
-        let ahead = &offset_text(seconds)[1..];
-        self.signs.push(format!("the newest time in `{column}` is {ahead} hours in the future"));
+        let first_in_future = columns
+            .into_iter()
+            .find_map(|(column, minutes)| Some((column, self.seconds_ahead(now, minutes)?)));
+        let Some((column, seconds)) = first_in_future else { return };
+
+        let signed_hours = offset_text(seconds);
+        let hours = &signed_hours[1..];
+        self.signs.push(format!("the newest time in `{column}` is {hours} hours in the future"));
+
+        // The cure of an earlier sign is more specific than this one.
         if self.cures.is_empty() {
             let removal = self.removal();
             self.cures.push(format!(
@@ -53,13 +61,26 @@ impl<'a> Mismatch<'a> {
         }
     }
 
+    /// Returns how far a stored time is in the future when it is read in the declared zone, if that
+    /// is a sign of another zone. The stored time is `lead_minutes` later than `now` in UTC.
+    fn seconds_ahead(&self, now: i64, lead_minutes: i64) -> Option<i32> {
+        if lead_minutes > MAX_LEAD_MINUTES {
+            return None;
+        }
+        let lead = lead_minutes * 60;
+        let ahead = lead - i64::from(self.zone.offset_of_local(now + lead));
+        if ahead >= MIN_SECONDS_AHEAD { Some(ahead as i32) } else { None }
+    }
+
     /// Returns the step without which the URL would contradict a new `DB_TIME_ZONE`.
     pub(crate) fn removal(&self) -> String {
-        let gives_way = self.declaration.has_local_url && self.declaration.parameters.len() <= 1;
-        let listed = self.declaration.listed_parameters().filter(|_| !gives_way);
-        listed
-            .map(|parameters| format!(", and remove {parameters} from the URL"))
-            .unwrap_or_default()
+        // `DB_TIME_ZONE` overrides a URL that only asks for the zone of the process.
+        let is_overridden =
+            self.declaration.has_local_url && self.declaration.parameters.len() <= 1;
+        match self.declaration.listed_parameters() {
+            Some(parameters) if !is_overridden => format!(", and remove {parameters} from the URL"),
+            _ => String::new(),
+        }
     }
 
     /// Returns the step without which `DB_TIME_ZONE` would contradict a new zone in the URL.
@@ -76,12 +97,7 @@ impl<'a> Mismatch<'a> {
 
     /// Returns the warning. `columns` have times without a zone, the most affected first.
     pub(crate) fn text(&self, columns: &[String]) -> String {
-        let named: Vec<_> = columns.iter().take(NAMED).map(|name| format!("`{name}`")).collect();
-        let affected = match columns.len().saturating_sub(NAMED) {
-            _ if named.is_empty() => "every new column of times".to_owned(),
-            0 => named.join(", "),
-            more => format!("{} and {more} more", named.join(", ")),
-        };
+        let affected = list_columns(columns);
         format!(
             "{}, but the time zone is {}. This affects {affected}. {} If the set-up is deliberate, \
              set DB_TIME_ZONE_CONFIRMED={}. Before you change a zone, read \
@@ -91,5 +107,18 @@ impl<'a> Mismatch<'a> {
             self.cures.join(" "),
             self.zone.setting()
         )
+    }
+}
+
+/// Names the first few columns for the warning, and counts the others.
+fn list_columns(columns: &[String]) -> String {
+    if columns.is_empty() {
+        return "every new column of times".to_owned();
+    }
+    let named: Vec<_> =
+        columns.iter().take(MAX_NAMED_COLUMNS).map(|name| format!("`{name}`")).collect();
+    match columns.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
     }
 }

@@ -41,18 +41,27 @@ pub(crate) fn check_tls_files(
             "the client certificate and its key must be given together".to_owned(),
         ));
     }
+
     for (file, label) in [(ca, "CERTIFICATE"), (certificate, "CERTIFICATE"), (key, "PRIVATE KEY")] {
-        let Some(file) = file else { continue };
-        let invalid = |problem| Error::Options(format!("{} {problem}", file.display()));
-        let pem =
-            std::fs::read(file).map_err(|error| invalid(format!("can't be read: {error}")))?;
-        if !String::from_utf8_lossy(&pem).contains(&format!("{label}-----")) {
-            return Err(invalid(format!("holds no {} in PEM format", label.to_lowercase())));
+        if let Some(file) = file {
+            check_pem_file(file, label)?;
         }
     }
     Ok(())
 }
 
+/// Fails unless a file can be read, and has a PEM block whose label ends with `label`. Only the end
+/// is compared, because a key may also be an `RSA PRIVATE KEY` or an `EC PRIVATE KEY`.
+fn check_pem_file(file: &Path, label: &str) -> Result<(), Error> {
+    let unusable = |problem| Error::Options(format!("{} {problem}", file.display()));
+    let pem = std::fs::read(file).map_err(|error| unusable(format!("can't be read: {error}")))?;
+    if !String::from_utf8_lossy(&pem).contains(&format!("{label}-----")) {
+        return Err(unusable(format!("holds no {} in PEM format", label.to_lowercase())));
+    }
+    Ok(())
+}
+
+/// Whether TLS couldn't be set up. rustls reports its errors as I/O errors with `InvalidData`.
 pub(crate) fn is_failed_handshake(error: &sqlx::Error) -> bool {
     match error {
         sqlx::Error::Tls(_) => true,

@@ -21,13 +21,17 @@ impl Replicas {
     pub fn parse(text: &str) -> Result<Self, Error> {
         // Split only at a comma that precedes a URL scheme, because a password may contain commas
         // too.
-        let text = ["mysql://", "mariadb://", "jdbc:mysql://", "postgres://", "postgresql://"]
-            .iter()
-            .fold(text.to_owned(), |text, scheme| {
-                text.replace(&format!(",{scheme}"), &format!(" {scheme}"))
-            });
-        let parse = |url: &str| Ok(Target::parse(url.trim_end_matches(','))?.0);
-        text.split_whitespace().map(parse).collect::<Result<_, _>>().map(Self)
+        let mut spaced = text.to_owned();
+        for scheme in ["mysql://", "mariadb://", "jdbc:mysql://", "postgres://", "postgresql://"] {
+            spaced = spaced.replace(&format!(",{scheme}"), &format!(" {scheme}"));
+        }
+
+        let mut targets = Vec::new();
+        for url in spaced.split_whitespace() {
+            let (target, _warnings) = Target::parse(url.trim_end_matches(','))?;
+            targets.push(target);
+        }
+        Ok(Self(targets))
     }
 }
 

@@ -24,37 +24,55 @@ impl FromStr for Zone {
     fn from_str(text: &str) -> Result<Self, Error> {
         let text = text.trim().trim_matches(['\'', '"']);
         let upper = text.to_ascii_uppercase();
-        let offset = ["GMT", "UTC", ""].into_iter().find_map(|start| upper.strip_prefix(start));
         let rules = match &*upper {
             "Z" => Some(TimeZone::UTC),
             // Java's name, which is common in JDBC URLs.
             "CTT" => TimeZone::get("Asia/Shanghai").ok(),
-            // An image without zone files is in UTC.
-            "LOCAL" if std::env::var_os("TZ").is_none() => {
-                Some(TimeZone::try_system().unwrap_or(TimeZone::UTC))
+            "LOCAL" => Some(zone_of_process()?),
+            other => {
+                let offset = other.strip_prefix("GMT").or(other.strip_prefix("UTC"));
+                parse_offset(offset.unwrap_or(other)).or_else(|| TimeZone::get(text).ok())
             }
-            "LOCAL" => Some(TimeZone::try_system().map_err(|_| {
-                Error::Options("`Local` stands for the variable TZ, which names no zone".into())
-            })?),
-            _ => offset.and_then(parse_offset).or_else(|| TimeZone::get(text).ok()),
         };
-        rules.filter(|rules| !rules.is_unknown()).map(Self).ok_or_else(|| {
-            Error::Options(format!(
+
+        match rules {
+            Some(rules) if !rules.is_unknown() => Ok(Self(rules)),
+            _ => Err(Error::Options(format!(
                 "`{text}` is not a time zone; write a name such as Asia/Shanghai, an offset such as \
                  +08:00, or Local"
-            ))
-        })
+            ))),
+        }
+    }
+}
+
+/// Returns the zone that `Local` stands for. Fails if the variable `TZ` is set, but names none.
+fn zone_of_process() -> Result<TimeZone, Error> {
+    match TimeZone::try_system() {
+        Ok(zone) => Ok(zone),
+        // A container image without zone files is in UTC.
+        Err(_) if std::env::var_os("TZ").is_none() => Ok(TimeZone::UTC),
+        Err(_) => {
+            Err(Error::Options("`Local` stands for the variable TZ, which names no zone".into()))
+        }
     }
 }
 
 /// Parses `+8`, `-03:30` or `+0800`.
 fn parse_offset(text: &str) -> Option<TimeZone> {
     let digits = text.strip_prefix(['+', '-'])?;
-    let joined = digits.split_at_checked(2).filter(|_| digits.len() == 4);
-    let (hours, minutes) = digits.split_once(':').or(joined).unwrap_or((digits, "0"));
-    let number =
-        |text: &str, most| text.parse::<u8>().ok().filter(|number| *number <= most).map(i32::from);
-    let seconds = number(hours, 14)? * 3600 + number(minutes, 59)? * 60;
+    let (hours, minutes) = match digits.split_once(':') {
+        Some(parts) => parts,
+        None if digits.len() == 4 => digits.split_at_checked(2)?,
+        None => (digits, "0"),
+    };
+
+    let hours: u8 = hours.parse().ok()?;
+    let minutes: u8 = minutes.parse().ok()?;
+    if hours > 14 || minutes > 59 {
+        return None;
+    }
+
+    let seconds = i32::from(hours) * 3600 + i32::from(minutes) * 60;
     let seconds = if text.starts_with('-') { -seconds } else { seconds };
     Offset::from_seconds(seconds).ok().map(TimeZone::fixed)
 }
@@ -66,6 +84,7 @@ pub(crate) fn offset_text(offset: i32) -> String {
     format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
+/// Converts seconds to a timestamp. A time out of range becomes the nearest one in range.
 fn timestamp(time: i64) -> Timestamp {
     Timestamp::from_second(time).unwrap_or(if time < 0 { Timestamp::MIN } else { Timestamp::MAX })
 }
@@ -92,13 +111,16 @@ impl Zone {
     /// Returns the offset unless it will change, as it does with summer time.
     pub(crate) fn lasting_offset(&self) -> Option<Offset> {
         let now = Timestamp::now();
-        self.0.following(now).next().is_none().then(|| self.0.to_offset(now))
+        let will_change = self.0.following(now).next().is_some();
+        if will_change { None } else { Some(self.0.to_offset(now)) }
     }
 
     /// Returns a name or an offset that means this zone on every machine, if there is one.
     pub fn name(&self) -> Option<String> {
-        let offset = || Some(offset_text(self.lasting_offset()?.seconds()));
-        self.0.iana_name().map(str::to_owned).or_else(offset)
+        match self.0.iana_name() {
+            Some(name) => Some(name.to_owned()),
+            None => self.lasting_offset().map(|offset| offset_text(offset.seconds())),
+        }
     }
 
     /// Returns the [name](Self::name) for a setting in a message, or else a placeholder.
@@ -113,7 +135,11 @@ impl Zone {
 
     /// Whether the zone with this [label](Self::label) has the same offsets.
     pub fn fits_label(&self, label: &str) -> bool {
-        label.parse().map_or_else(|_| label == self.offsets(), |other| self.agrees_with(&other))
+        match label.parse::<Self>() {
+            Ok(other) => self.agrees_with(&other),
+            // The label of a zone without a name is a list of offsets.
+            Err(_) => label == self.offsets(),
+        }
     }
 
     fn offsets(&self) -> String {
@@ -145,13 +171,9 @@ pub(crate) fn coming_year() -> impl Iterator<Item = i64> {
 
 /// Lists the distinct offsets: `+01:00 or +02:00`.
 pub(crate) fn offsets_text(offsets: impl IntoIterator<Item = i32>) -> String {
-    offsets
-        .into_iter()
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .map(offset_text)
-        .collect::<Vec<_>>()
-        .join(" or ")
+    let distinct: BTreeSet<i32> = offsets.into_iter().collect();
+    let texts: Vec<String> = distinct.into_iter().map(offset_text).collect();
+    texts.join(" or ")
 }
 
 #[cfg(test)]

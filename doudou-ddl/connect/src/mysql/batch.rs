@@ -10,6 +10,9 @@ use sqlx::{
 use super::{ConnectOptions, error, login};
 use crate::Error;
 
+/// The most statements in the packet that follows a failed statement.
+const STATEMENTS_AFTER_FAILURE: usize = 32;
+
 /// A logged-in connection without any session setup.
 #[derive(Debug)]
 pub struct Batcher {
@@ -39,17 +42,20 @@ impl Batcher {
         if !self.sends_singly {
             return self.send(statements).await;
         }
-        let mut all = Answer { sets: Vec::new(), error: None };
+
+        let mut combined = Answer { sets: Vec::new(), error: None };
         for statement in split(&statements) {
-            let Answer { sets, error } = self.send(statement.to_owned()).await;
-            all.sets.extend(sets);
-            if error.is_some() {
-                return Answer { error, ..all };
+            let answer = self.send(statement.to_owned()).await;
+            combined.sets.extend(answer.sets);
+            if answer.error.is_some() {
+                combined.error = answer.error;
+                break;
             }
         }
-        all
+        combined
     }
 
+    /// Sends one packet, and reads its results up to the first error.
     async fn send(&mut self, statements: String) -> Answer {
         self.round_trips += 1;
         let mut answer = Answer { sets: Vec::new(), error: None };
@@ -58,6 +64,7 @@ impl Batcher {
         loop {
             match stream.try_next().await {
                 Ok(Some(Either::Right(row))) => rows.push(Row::read(&row)),
+                // The driver marks the end of each statement with a summary.
                 Ok(Some(Either::Left(_))) => answer.sets.push(std::mem::take(&mut rows)),
                 Ok(None) => return answer,
                 Err(error) => {
@@ -72,12 +79,20 @@ impl Batcher {
     /// result per statement. Fails only if the connection is lost.
     pub async fn query_each(&mut self, statements: &[String]) -> Result<Each, sqlx::Error> {
         let mut answers: Each = Vec::with_capacity(statements.len());
-        // A failure discards the rest of its packet, so packets are kept short after one.
-        let mut window = usize::MAX;
-        while let Some(rest) = statements.get(answers.len()..).filter(|rest| !rest.is_empty()) {
-            let (packet, _) = rest.split_at(packet_length(rest, self.packet).min(window));
-            let answer = self.query(packet.join(";\n")).await;
-            window = if answer.error.is_some() { 32 } else { window.saturating_mul(2) };
+        let mut max_statements = usize::MAX;
+        while answers.len() < statements.len() {
+            let unanswered = &statements[answers.len()..];
+            let count = packet_length(unanswered, self.packet).min(max_statements);
+            let answer = self.query(unanswered[..count].join(";\n")).await;
+
+            // A failure discards the rest of its packet, which must then be sent again. So packets
+            // are kept short after one, and grow again while they succeed.
+            max_statements = if answer.error.is_some() {
+                STATEMENTS_AFTER_FAILURE
+            } else {
+                max_statements.saturating_mul(2)
+            };
+
             answers.extend(answer.sets.into_iter().map(Ok));
             match answer.error {
                 Some(error) if error::is_lost(&error) => return Err(error),
@@ -157,21 +172,35 @@ impl Row {
 fn split(sql: &str) -> Vec<&str> {
     let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
     let mut statements = Vec::new();
+    // The start of the current statement, as an offset in bytes and as the index of a token.
     let mut start = 0;
-    let mut first = 0;
+    let mut first_token = 0;
+    // The number of open `BEGIN … END` blocks of a trigger.
     let mut depth = 0;
+
     for (at, token) in tokens.iter().enumerate() {
         let follows = |words| at > 0 && tokens[at - 1].is(words);
         if token.is(";") && depth == 0 {
             statements.push(&sql[start..token.start]);
             start = token.start + 1;
-            first = at + 1;
-        } else if token.is("BEGIN") && !follows(".") && tokens[first].is("CREATE") {
-            depth += i32::from(is_at(&tokens, first + 1, "TRIGGER"));
-        } else if token.is("END") && follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE") {
-            depth -= 1;
+            first_token = at + 1;
+        } else if token.is("BEGIN") {
+            // Outside of a trigger, it begins a transaction. In `NEW.begin`, it is a column.
+            let is_in_trigger =
+                tokens[first_token].is("CREATE") && is_at(&tokens, first_token + 1, "TRIGGER");
+            if is_in_trigger && !follows(".") {
+                depth += 1;
+            }
+        } else if token.is("END") {
+            // The `END` of a `CASE` expression follows a value. `END IF` and `END CASE` close no
+            // `BEGIN` either.
+            let closes_block = follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE");
+            if closes_block {
+                depth -= 1;
+            }
         }
     }
+
     statements.push(&sql[start..]);
     statements.retain(|statement| !statement.trim().is_empty());
     statements
@@ -180,13 +209,15 @@ fn split(sql: &str) -> Vec<&str> {
 /// Returns the number of statements that fit into one packet, at least 1.
 fn packet_length(statements: &[String], bytes: usize) -> usize {
     // Half the limit leaves room for separators and large results.
-    let most = bytes / 2;
-    let mut sum = 0;
-    let fits = |statement: &&String| {
-        sum += statement.len() + 2;
-        sum <= most
-    };
-    statements.iter().take_while(fits).count().clamp(1, statements.len().max(1))
+    let budget = bytes / 2;
+    let mut used = 0;
+    for (count, statement) in statements.iter().enumerate() {
+        used += statement.len() + ";\n".len();
+        if used > budget {
+            return count.max(1);
+        }
+    }
+    statements.len().max(1)
 }
 
 #[cfg(test)]

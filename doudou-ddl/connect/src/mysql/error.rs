@@ -54,11 +54,11 @@ pub fn is_about_algorithm(error: &sqlx::Error) -> bool {
 
 /// Describes the failure of a statement of the plan.
 pub fn of_statement(error: &sqlx::Error) -> String {
-    let describe = describe(error);
+    let description = describe(error);
     if is_lost(error) {
-        return format!("{describe}: the statement may have completed; the next plan shows it");
+        return format!("{description}: the statement may have completed; the next plan shows it");
     }
-    describe
+    description
 }
 
 /// Describes an error and suggests a fix.
@@ -95,10 +95,13 @@ fn describe_server_error(code: u16, message: &str) -> String {
     {
         return format!("the privilege {privilege} is missing: {message}");
     }
-    // Error 1005 wraps an error of the engine. Only 150 concerns foreign keys.
-    match advice(code).filter(|_| code != 1005 || message.contains("errno: 150")) {
-        Some(advice) => format!("{message}: {advice}"),
-        None => format!("{message} (error {code})"),
+
+    // Error 1005 wraps an error of the engine. Its advice is about foreign keys, which only the
+    // engine's error 150 concerns.
+    let advice_applies = code != 1005 || message.contains("errno: 150");
+    match advice(code) {
+        Some(advice) if advice_applies => format!("{message}: {advice}"),
+        _ => format!("{message} (error {code})"),
     }
 }
 

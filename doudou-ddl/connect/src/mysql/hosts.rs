@@ -53,26 +53,32 @@ impl<S> Opened<S> {
 pub async fn open<S: SetUp>(options: &ConnectOptions) -> Result<Opened<S>, Error> {
     let hosts = options.hosts()?;
     let is_listed = hosts.len() > 1;
-    let candidate = |options| Candidate { options, is_listed, purpose: PhantomData };
-    let hosts: Vec<_> = hosts.into_iter().map(candidate).collect();
-    let failures = match Box::pin(topology::choose(&hosts)).await {
-        Ok((connection, _)) => return Ok(connection),
+    let candidates: Vec<_> = hosts
+        .into_iter()
+        .map(|options| Candidate { options, is_listed, purpose: PhantomData })
+        .collect();
+    let failures = match Box::pin(topology::choose(&candidates)).await {
+        Ok((connection, _rank)) => return Ok(connection),
         Err(failures) => failures,
     };
+
     let mut causes = Vec::new();
-    for (host, error) in failures {
+    for (candidate, error) in failures {
         let cause = match error {
             Error::Connect { message, .. } => message,
+            // A single host's error keeps its kind, and invalid options are no fault of one host.
             error if !is_listed || matches!(error, Error::Options(_)) => return Err(error),
             error => error.to_string(),
         };
-        causes.push((host.options.address(), cause));
+        causes.push((candidate.options.address(), cause));
     }
     Err(Error::Connect { to: options.to_string(), message: topology::list_causes(&causes) })
 }
 
+/// One host of a URL, on which a session would get the set-up `S`.
 struct Candidate<S> {
     options: ConnectOptions,
+    /// Whether the URL has other hosts too.
     is_listed: bool,
     purpose: PhantomData<fn() -> S>,
 }
@@ -97,6 +103,7 @@ impl<S: SetUp> topology::Host for Candidate<S> {
         let mut batcher = Batcher::open(&options, &mut warnings).await?;
         product::refuse_sharding_proxy(&mut batcher).await?;
         let session = S::set_up(&mut batcher, &options, &mut warnings).await?;
+
         let connection = Opened { batcher, session, options, warnings, is_listed };
         match connection.session.node().rank(is_listed) {
             Ok(rank) => Ok((connection, rank)),

@@ -38,74 +38,125 @@ pub(super) fn without_prefix(url: &str) -> Option<&str> {
     prefix.eq_ignore_ascii_case("jdbc:").then_some(rest)
 }
 
-/// Parses the rest. Also returns the names of the parameters that have no effect.
+/// Parses a URL without its `jdbc:`. Also returns the names of the parameters that have no effect.
 pub(super) fn parse(url: &str) -> Result<(ConnectOptions, Vec<String>), Error> {
-    let (address, parameters) = url.split_once('?').unwrap_or((url, ""));
-    let mut user = None;
-    let mut password = None;
-    let mut switches = Switches::default();
-    let mut others = Vec::new();
-    let mut zone = None;
-    let mut converts_instants = true;
-    for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
-        // The text is not quoted in the error: it may be part of a password.
-        let (name, value) = parameter.split_once('=').ok_or_else(|| {
-            invalid("a parameter has no value; in a password, `&` is written `%26`")
-        })?;
-        let text = || decode(&with_spaces(value), name).map(|text| Some(text.into_owned()));
-        match &*name.to_ascii_lowercase() {
-            "user" => user = text()?,
-            "password" => {
-                password = text()?;
-                // The names after this one are not reported, because they may be part of it.
-                others.push(PASSWORD);
-            }
-            "usessl" => switches.forbids = !switch(name, value)?,
-            "requiressl" => switches.requires = switch(name, value)?,
-            "verifyservercertificate" => switches.verifies = switch(name, value)?,
-            "connectiontimezone" | "loc" => zone = Some(parameter),
-            "servertimezone" => zone = zone.or(Some(parameter)),
-            "preserveinstants" => converts_instants = switch(name, value)?,
-            "forceconnectiontimezonetosession" => {
-                others.extend(
-                    switch(name, value)?.then_some("forceConnectionTimeZoneToSession=true"),
-                );
-            }
-            lower
-                if let Some((_, own)) =
-                    KEY_STORES.iter().find(|key_store| key_store.0 == lower) =>
-            {
-                return Err(invalid(&format!(
-                    "`{name}` names a Java key store, which can't be read; export it as PEM, and \
-                     write {own}"
-                )));
-            }
-            _ => others.push(parameter),
-        }
-    }
-    if zone.is_some() && !converts_instants {
-        return Err(invalid(
-            "with `preserveInstants=false`, Java stores the time of its machine, whichever zone \
-             the URL names; remove both parameters, and set DB_TIME_ZONE to that machine's zone",
-        ));
-    }
-    // Later parameters win, so an explicit TLS mode overrides the switches.
-    let first = [Some(zone.unwrap_or("connectionTimeZone=LOCAL")), switches.parameter()];
-    let parameters = first.into_iter().flatten().chain(others).collect::<Vec<_>>().join("&");
+    let (address, query) = url.split_once('?').unwrap_or((url, ""));
+    let parameters = Parameters::read(query)?;
+
+    // Translate it to a plain URL, and parse that.
     let (account, place) = address.split_at(address.rfind('@').unwrap_or(0));
-    let (mut options, mut ignored) =
-        ConnectOptions::parse_url(&format!("{}{place}?{parameters}", with_spaces(account)))?;
+    let plain_url = format!("{}{place}?{}", with_spaces(account), parameters.plain_query());
+    let (mut options, mut ignored) = ConnectOptions::parse_url(&plain_url)?;
+
+    // Messages must not name the parameters that the translation has added.
     ignored.retain(|name| name != PASSWORD);
-    if zone.is_none() {
-        // Messages must not name a parameter that the URL lacks.
+    if parameters.zone.is_none() {
         options.declaration.parameters.remove(0);
     }
+
     // As in Connector/J, an account before the host wins.
-    if account.is_empty() {
-        options.user = user.filter(|user| !user.is_empty()).unwrap_or(options.user);
+    if account.is_empty()
+        && let Some(user) = parameters.user
+        && !user.is_empty()
+    {
+        options.user = user;
     }
-    options.password = options.password.or(password.filter(|password| !password.is_empty()));
+    if options.password.is_none() {
+        options.password = parameters.password.filter(|password| !password.is_empty());
+    }
     Ok((options, ignored))
+}
+
+/// The parameters of a JDBC URL.
+#[derive(Default)]
+struct Parameters<'a> {
+    user: Option<String>,
+    password: Option<String>,
+    switches: Switches,
+    /// The parameter that names the zone, as `name=value`.
+    zone: Option<&'a str>,
+    /// The parameters that are passed on to the parser of plain URLs.
+    others: Vec<&'a str>,
+}
+
+impl<'a> Parameters<'a> {
+    /// Reads the part of a URL after its `?`.
+    fn read(query: &'a str) -> Result<Self, Error> {
+        let mut found = Self::default();
+        let mut converts_instants = true;
+        for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
+            // The text is not quoted in the error: it may be part of a password.
+            let (name, value) = parameter.split_once('=').ok_or_else(|| {
+                invalid("a parameter has no value; in a password, `&` is written `%26`")
+            })?;
+            match &*name.to_ascii_lowercase() {
+                "user" => found.user = Some(decode_value(name, value)?),
+                "password" => {
+                    found.password = Some(decode_value(name, value)?);
+                    // The bare name is passed on, so that the names after it are not reported.
+                    // They may be part of the password.
+                    found.others.push(PASSWORD);
+                }
+                "usessl" => found.switches.forbids = !switch(name, value)?,
+                "requiressl" => found.switches.requires = switch(name, value)?,
+                "verifyservercertificate" => found.switches.verifies = switch(name, value)?,
+                "connectiontimezone" | "loc" => found.zone = Some(parameter),
+                // The older name loses to the other two, wherever it stands.
+                "servertimezone" => found.zone = found.zone.or(Some(parameter)),
+                "preserveinstants" => converts_instants = switch(name, value)?,
+                "forceconnectiontimezonetosession" => {
+                    // A plain URL accepts only `true`, and not Java's `yes`.
+                    let is_forced = switch(name, value)?;
+                    if is_forced {
+                        found.others.push("forceConnectionTimeZoneToSession=true");
+                    }
+                }
+                _ => {
+                    refuse_key_store(name)?;
+                    found.others.push(parameter);
+                }
+            }
+        }
+
+        if found.zone.is_some() && !converts_instants {
+            return Err(invalid(
+                "with `preserveInstants=false`, Java stores the time of its machine, whichever zone \
+                 the URL names; remove both parameters, and set DB_TIME_ZONE to that machine's zone",
+            ));
+        }
+        Ok(found)
+    }
+
+    /// Returns the query of a plain URL with the same meaning, apart from the account.
+    fn plain_query(&self) -> String {
+        // Without a zone, Java uses that of its process.
+        let mut parameters = vec![self.zone.unwrap_or("connectionTimeZone=LOCAL")];
+        // Later parameters win, so an explicit TLS mode among the others overrides the switches.
+        if let Some(tls) = self.switches.parameter() {
+            parameters.push(tls);
+        }
+        parameters.extend_from_slice(&self.others);
+        parameters.join("&")
+    }
+}
+
+/// Fails if a parameter is one of [`KEY_STORES`].
+fn refuse_key_store(name: &str) -> Result<(), Error> {
+    for (key_store, replacement) in KEY_STORES {
+        if name.eq_ignore_ascii_case(key_store) {
+            return Err(invalid(&format!(
+                "`{name}` names a Java key store, which can't be read; export it as PEM, and \
+                 write {replacement}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Decodes the value of the parameter `name` as Java does.
+fn decode_value(name: &str, value: &str) -> Result<String, Error> {
+    let escaped = with_spaces(value);
+    Ok(decode(&escaped, name)?.into_owned())
 }
 
 /// Java decodes a `+` as a space.
@@ -113,7 +164,7 @@ fn with_spaces(text: &str) -> String {
     text.replace('+', "%20")
 }
 
-/// The parameters that `sslMode` has replaced.
+/// The older TLS parameters of Connector/J, which its `sslMode` has replaced.
 #[derive(Default)]
 struct Switches {
     forbids: bool,
@@ -122,6 +173,7 @@ struct Switches {
 }
 
 impl Switches {
+    /// Returns the parameter of a plain URL with the same meaning, unless that is the default.
     fn parameter(&self) -> Option<&'static str> {
         match self {
             Self { forbids: true, .. } => Some("tls=disabled"),

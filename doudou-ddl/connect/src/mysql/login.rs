@@ -9,6 +9,11 @@ use crate::Error;
 use crate::network;
 use crate::relay::Keepalives;
 
+/// `ER_ACCESS_DENIED_ERROR`.
+const ACCESS_DENIED: u16 = 1045;
+/// `ER_BAD_DB_ERROR`.
+const UNKNOWN_DATABASE: u16 = 1049;
+
 /// A connection, and the driver's options for further ones like it.
 type Login = (MySqlConnection, MySqlConnectOptions);
 
@@ -18,29 +23,32 @@ pub(super) async fn open(
     warnings: &mut Vec<String>,
 ) -> Result<Login, Error> {
     check(options)?;
-    let failed = |error: &sqlx::Error| Error::Connect {
-        to: options.to_string(),
-        message: match error::code(error) {
-            Some(1049) => format!(
-                "there is no such database; create it: CREATE DATABASE {}",
-                sql::identifier(&options.schema)
-            ),
-            Some(1045) if options.socket.is_some() && options.tls == Tls::Disabled => format!(
-                "{}, or the account uses caching_sha2_password, which needs TLS on sockets",
-                error::describe(error)
-            ),
-            _ => error::describe(error),
-        },
-    };
-    tokio::time::timeout(options.connect_timeout, log_in(options, warnings))
-        .await
-        .map_err(|_| Error::Connect {
-            to: options.to_string(),
-            message: network::no_answer(options.connect_timeout),
-        })?
-        .map_err(|error| failed(&error))
+    let message =
+        match tokio::time::timeout(options.connect_timeout, log_in(options, warnings)).await {
+            Ok(Ok(login)) => return Ok(login),
+            Ok(Err(error)) => describe_failure(&error, options),
+            Err(_elapsed) => network::no_answer(options.connect_timeout),
+        };
+    Err(Error::Connect { to: options.to_string(), message })
 }
 
+/// Describes a failed login, with the advice that depends on the options.
+fn describe_failure(error: &sqlx::Error, options: &ConnectOptions) -> String {
+    let is_plain_socket = options.socket.is_some() && options.tls == Tls::Disabled;
+    match error::code(error) {
+        Some(UNKNOWN_DATABASE) => format!(
+            "there is no such database; create it: CREATE DATABASE {}",
+            sql::identifier(&options.schema)
+        ),
+        Some(ACCESS_DENIED) if is_plain_socket => format!(
+            "{}, or the account uses caching_sha2_password, which needs TLS on sockets",
+            error::describe(error)
+        ),
+        _ => error::describe(error),
+    }
+}
+
+/// Fails for options with which no server could be used.
 fn check(options: &ConnectOptions) -> Result<(), Error> {
     if options.schema.is_empty() {
         return Err(Error::Options(
@@ -64,6 +72,36 @@ async fn log_in(
     options: &ConnectOptions,
     warnings: &mut Vec<String>,
 ) -> Result<Login, sqlx::Error> {
+    warn_of_weak_settings(options, warnings);
+
+    let driver = match options.tls {
+        Tls::Disabled => direct(options, MySqlSslMode::Disabled),
+        // The driver would trust the system's CAs too, so a CA file needs the relay.
+        _ if let Some(ca) = &options.tls_ca => relay::route(account(options), options, ca)?,
+        Tls::Preferred if is_local(options) => direct(options, MySqlSslMode::Preferred),
+        // The driver's own fall-back would be silent.
+        Tls::Preferred | Tls::Required => direct(options, MySqlSslMode::Required),
+        Tls::VerifyCa => direct(options, MySqlSslMode::VerifyCa),
+        Tls::VerifyIdentity => direct(options, MySqlSslMode::VerifyIdentity),
+    };
+    let error = match connect_with_keepalives(&driver).await {
+        Ok(connection) => return Ok((connection, driver)),
+        Err(error) if options.tls == Tls::Preferred => error,
+        Err(error) => return Err(error),
+    };
+
+    let Some((mode, cause)) = fallback(&error, options) else { return Err(error) };
+    let driver = direct(options, mode);
+    let connection = connect_with_keepalives(&driver).await?;
+    warnings.push(format!(
+        "the connection to the database is not encrypted: {cause}; `tls=required` in the URL \
+         refuses this, and `tls=disabled` accepts it"
+    ));
+    Ok((connection, driver))
+}
+
+/// Adds a warning for TLS settings that protect less than they appear to.
+fn warn_of_weak_settings(options: &ConnectOptions, warnings: &mut Vec<String>) {
     let has_ca = options.tls_ca.is_some();
     if options.tls == Tls::Disabled && (has_ca || options.tls_cert.is_some()) {
         warnings.push("TLS is disabled, so the certificate files are not used".to_owned());
@@ -75,36 +113,25 @@ async fn log_in(
                 .to_owned(),
         );
     }
-    let driver = match options.tls {
-        Tls::Disabled => direct(options, MySqlSslMode::Disabled),
-        _ if let Some(ca) = &options.tls_ca => relay::route(account(options), options, ca)?,
-        Tls::Preferred if is_local(options) => direct(options, MySqlSslMode::Preferred),
-        // The driver's own fall-back would be silent.
-        Tls::Preferred | Tls::Required => direct(options, MySqlSslMode::Required),
-        Tls::VerifyCa => direct(options, MySqlSslMode::VerifyCa),
-        Tls::VerifyIdentity => direct(options, MySqlSslMode::VerifyIdentity),
-    };
-    let error = match connect_with_keepalives(&driver).await {
-        Err(error) if options.tls == Tls::Preferred => error,
-        result => return Ok((result?, driver)),
-    };
-    let (mode, cause) = match (error.to_string().contains(error::NO_TLS), has_ca) {
-        (true, true) => {
-            (MySqlSslMode::Disabled, "the server offers no TLS, so the CA file is not used".into())
+}
+
+/// Returns the mode for a second attempt after `Preferred` has failed with `error`, and the cause
+/// for the warning. Returns `None` if the error must stand.
+fn fallback(error: &sqlx::Error, options: &ConnectOptions) -> Option<(MySqlSslMode, String)> {
+    let has_ca = options.tls_ca.is_some();
+    if error.to_string().contains(error::NO_TLS) {
+        if has_ca {
+            let cause = "the server offers no TLS, so the CA file is not used";
+            return Some((MySqlSslMode::Disabled, cause.to_owned()));
         }
-        (true, false) => (MySqlSslMode::Preferred, "the server offers no TLS".into()),
-        (false, false) if network::is_failed_handshake(&error) => {
-            (MySqlSslMode::Disabled, cause_of(&error))
-        }
-        (false, _) => return Err(error),
-    };
-    let driver = direct(options, mode);
-    let connection = connect_with_keepalives(&driver).await?;
-    warnings.push(format!(
-        "the connection to the database is not encrypted: {cause}; `tls=required` in the URL \
-         refuses this, and `tls=disabled` accepts it"
-    ));
-    Ok((connection, driver))
+        return Some((MySqlSslMode::Preferred, "the server offers no TLS".to_owned()));
+    }
+
+    // With a CA file, a failed handshake may be a failed verification.
+    if !has_ca && network::is_failed_handshake(error) {
+        return Some((MySqlSslMode::Disabled, cause_of(error)));
+    }
+    None
 }
 
 /// Connects as the driver does, and sends TCP keepalives to a server on another machine.
@@ -115,8 +142,12 @@ pub async fn connect_with_keepalives(
     if driver.get_socket().is_some() || network::is_loopback(host) {
         return driver.connect().await;
     }
-    let tunnel = Keepalives::default().tunnel(host, driver.get_port(), "").await?;
-    tunnel.iter().fold(driver.clone(), MySqlConnectOptions::socket).connect().await
+
+    let mut driver = driver.clone();
+    if let Some(tunnel) = Keepalives::default().tunnel(host, driver.get_port(), "").await? {
+        driver = driver.socket(tunnel);
+    }
+    driver.connect().await
 }
 
 /// Returns the driver's options without the address and TLS.
@@ -153,6 +184,7 @@ fn is_local(options: &ConnectOptions) -> bool {
     options.socket.is_some() || network::is_loopback(&options.host)
 }
 
+/// Describes a failed handshake for the warning about an unencrypted connection.
 fn cause_of(error: &sqlx::Error) -> String {
     match error {
         sqlx::Error::Io(error) => format!("the TLS handshake failed: {error}"),

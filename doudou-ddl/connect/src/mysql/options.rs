@@ -156,63 +156,20 @@ impl ConnectOptions {
         if let Some(url) = super::jdbc::without_prefix(url) {
             return super::jdbc::parse(url);
         }
-        let (_, rest) = url
-            .trim()
-            .split_once("://")
-            .filter(|(scheme, _)| {
-                ["mysql", "mariadb"].iter().any(|known| known.eq_ignore_ascii_case(scheme))
-            })
-            .ok_or_else(|| invalid("it must start with mysql:// or mariadb://"))?;
-        let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
-        let (rest, schema) = rest.split_once('/').unwrap_or((rest, ""));
-        // A later `@` suggests that the text before it is the rest of a password.
-        let is_ambiguous = |parameter: &str| {
-            parameter.contains('@') && (schema.is_empty() || !parameter.contains("=/"))
-        };
-        if schema.contains('@') || parameters.split('&').any(is_ambiguous) {
-            return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
-        }
+
+        let rest = after_scheme(url)?;
+        let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (authority, schema) = rest.split_once('/').unwrap_or((rest, ""));
+        let (account, address) = authority.rsplit_once('@').unwrap_or(("", authority));
+        refuse_late_at_sign(schema, query)?;
+
         let mut options =
             Self { schema: decode(schema, "database")?.into_owned(), ..Self::default() };
-
-        let (account, address) = rest.rsplit_once('@').unwrap_or(("", rest));
-        let (user, password) = account.split_once(':').unwrap_or((account, ""));
-        if !user.is_empty() {
-            options.user = decode(user, "user")?.into_owned();
-        }
-        if !password.is_empty() {
-            options.password = Some(decode(password, "password")?.into_owned());
-        }
-        // In these forms the password would be shown as part of the user, host or database.
-        if options.password.is_none() && options.user.contains(':') {
-            return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
-        }
-        let has_parameters = |part: &str| part.contains([';', '&']) && part.contains('=');
-        if has_parameters(address) || has_parameters(schema) {
-            return Err(invalid("parameters start with `?` and are separated by `&`"));
-        }
-        if address.contains('(') {
-            return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
-        }
+        options.set_account(account)?;
+        refuse_foreign_syntax(address, schema)?;
         options.set_address(address)?;
-        let mut follows_password = false;
-        let mut sets_session = false;
-        let mut unknown = Vec::new();
-        for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
-            let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-            if name.eq_ignore_ascii_case("forceConnectionTimeZoneToSession") {
-                sets_session = value.eq_ignore_ascii_case("true");
-            } else if !options.set_parameter(name, &decode(value, name)?)? && !follows_password {
-                unknown.push(name.to_owned());
-            }
-            // Later names may be the rest of a password with an `&`.
-            follows_password |= name.eq_ignore_ascii_case("password");
-        }
-        options.declaration.lacks_loc &= options.client_zone.is_none();
-        if sets_session {
-            options.session_zone = options.client_zone.take().or(options.session_zone);
-        }
-        Ok((options, unknown))
+        let ignored = options.set_parameters(query)?;
+        Ok((options, ignored))
     }
 
     /// Returns the declared zone of the stored times.
@@ -229,16 +186,17 @@ impl ConnectOptions {
         if self.socket.is_some() || !self.host.contains(',') {
             return Ok(vec![self.clone()]);
         }
-        let single = |address: &str| {
+
+        let mut hosts = Vec::new();
+        for address in self.host.split(',') {
             let mut options = Self { host: String::new(), ..self.clone() };
             options.set_address(address.trim())?;
             if options.host.is_empty() {
-                Err(invalid("its list of hosts has an entry without a name"))
-            } else {
-                Ok(options)
+                return Err(invalid("its list of hosts has an entry without a name"));
             }
-        };
-        self.host.split(',').map(single).collect()
+            hosts.push(options);
+        }
+        Ok(hosts)
     }
 
     /// Returns `host:port`, to tell the entries of a list apart.
@@ -252,22 +210,41 @@ impl ConnectOptions {
         }
     }
 
+    /// Applies the `user:password` of a URL. An empty part keeps its value.
+    fn set_account(&mut self, account: &str) -> Result<(), Error> {
+        let (user, password) = account.split_once(':').unwrap_or((account, ""));
+        if !user.is_empty() {
+            self.user = decode(user, "user")?.into_owned();
+        }
+        if !password.is_empty() {
+            self.password = Some(decode(password, "password")?.into_owned());
+        }
+
+        // In this form the password would be shown as part of the user.
+        if self.password.is_none() && self.user.contains(':') {
+            return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
+        }
+        Ok(())
+    }
+
+    /// Applies the `host:port` of a URL, or a list of them. An empty part keeps its value.
     fn set_address(&mut self, address: &str) -> Result<(), Error> {
         if address.contains(',') {
+            // A list is kept as it is written, and split here only to check its entries.
             address.clone_into(&mut self.host);
-            return self.hosts().map(drop);
+            self.hosts()?;
+            return Ok(());
         }
-        let (host, port) = match address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            Some((host, port)) => (host, port.strip_prefix(':')),
-            None => match address.split_once(':') {
-                Some((host, port)) => (host, Some(port)),
-                None => (address, None),
-            },
+
+        let bracketed = address.strip_prefix('[').and_then(|rest| rest.split_once(']'));
+        let (host, port) = match bracketed {
+            Some((ipv6, rest)) => (ipv6, rest.strip_prefix(':').unwrap_or_default()),
+            None => address.split_once(':').unwrap_or((address, "")),
         };
         if !host.is_empty() {
             self.host = decode(host, "host")?.into_owned();
         }
-        if let Some(port) = port.filter(|port| !port.is_empty()) {
+        if !port.is_empty() {
             // The text is not quoted in the error: it may be part of a password.
             self.port = port
                 .parse()
@@ -276,17 +253,39 @@ impl ConnectOptions {
         Ok(())
     }
 
+    /// Applies the part of a URL after its `?`. Returns the names of the parameters without effect.
+    fn set_parameters(&mut self, query: &str) -> Result<Vec<String>, Error> {
+        let mut ignored = Vec::new();
+        let mut follows_password = false;
+        let mut forces_session_zone = false;
+        for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
+            let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
+            if name.eq_ignore_ascii_case("forceConnectionTimeZoneToSession") {
+                forces_session_zone = value.eq_ignore_ascii_case("true");
+                continue;
+            }
+
+            let has_effect = self.set_parameter(name, &decode(value, name)?)?;
+            // The names after `password` may be the rest of a password with an `&`.
+            if !has_effect && !follows_password {
+                ignored.push(name.to_owned());
+            }
+            follows_password |= name.eq_ignore_ascii_case("password");
+        }
+
+        // These two depend on `loc`, which may stand anywhere among the parameters.
+        if self.client_zone.is_some() {
+            self.declaration.lacks_loc = false;
+        }
+        if forces_session_zone && let Some(zone) = self.client_zone.take() {
+            self.session_zone = Some(zone);
+        }
+        Ok(ignored)
+    }
+
     /// Applies a URL parameter. Returns whether it has an effect.
     fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
         let path = || Some(PathBuf::from(value));
-        let zone =
-            || value.parse().map(Some).map_err(|error| invalid(&format!("`{name}`: {error}")));
-        let seconds = || {
-            value
-                .parse()
-                .map(Duration::from_secs)
-                .map_err(|_| invalid(&format!("`{name}={value}` is not a number of seconds")))
-        };
         match &*name.to_ascii_lowercase().replace('_', "-") {
             "socket" => self.socket = path(),
             "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
@@ -300,17 +299,20 @@ impl ConnectOptions {
             }
             "loc" if value.is_empty() => return Ok(false),
             // Java's abbreviations are ambiguous: `CST` is in Chicago, but also in China.
-            "connectiontimezone" | "servertimezone" if value.len() == 3 && zone().is_err() => {
+            "connectiontimezone" | "servertimezone"
+                if value.len() == 3 && parse_zone(name, value).is_err() =>
+            {
                 return Ok(false);
             }
             "timezone" | "time-zone" => {
-                self.session_zone = zone()?;
+                self.session_zone = Some(parse_zone(name, value)?);
                 self.declaration.parameters.push(name.to_owned());
+                // Only Go's driver needs the quotes. `set_parameters` clears this if there is a `loc`.
                 self.declaration.lacks_loc = value.starts_with('\'');
                 self.declaration.has_local_url |= self.client_zone.is_none() && is_local(value);
             }
             "loc" | "connectiontimezone" | "servertimezone" => {
-                self.client_zone = zone()?;
+                self.client_zone = Some(parse_zone(name, value)?);
                 self.declaration.parameters.push(name.to_owned());
                 self.declaration.has_local_url = is_local(value);
             }
@@ -322,11 +324,59 @@ impl ConnectOptions {
             "tls-ca" | "ssl-ca" | "sslca" => self.tls_ca = path(),
             "tls-cert" | "ssl-cert" | "sslcert" => self.tls_cert = path(),
             "tls-key" | "ssl-key" | "sslkey" => self.tls_key = path(),
-            "connect-timeout" => self.connect_timeout = seconds()?,
-            "lock-wait-timeout" => self.lock_wait_timeout = seconds()?,
+            "connect-timeout" => self.connect_timeout = parse_seconds(name, value)?,
+            "lock-wait-timeout" => self.lock_wait_timeout = parse_seconds(name, value)?,
             _ => return Ok(false),
         }
         Ok(true)
+    }
+}
+
+/// Returns the rest of a URL after `mysql://` or `mariadb://`.
+fn after_scheme(url: &str) -> Result<&str, Error> {
+    if let Some((scheme, rest)) = url.trim().split_once("://")
+        && (scheme.eq_ignore_ascii_case("mysql") || scheme.eq_ignore_ascii_case("mariadb"))
+    {
+        return Ok(rest);
+    }
+    Err(invalid("it must start with mysql:// or mariadb://"))
+}
+
+/// Fails if there is an `@` after the host. The text before it is probably the rest of a password
+/// with an unescaped `/` or `?`, which messages would show as the host or the database.
+fn refuse_late_at_sign(schema: &str, query: &str) -> Result<(), Error> {
+    let is_ambiguous = |parameter: &str| {
+        // A path may have one, as in `/shop?socket=/run/mysql@1.sock`.
+        let is_path_after_database = !schema.is_empty() && parameter.contains("=/");
+        parameter.contains('@') && !is_path_after_database
+    };
+    if schema.contains('@') || query.split('&').any(is_ambiguous) {
+        return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
+    }
+    Ok(())
+}
+
+/// Fails for the forms of other drivers: `host/shop;password=x` and `tcp(host)`.
+fn refuse_foreign_syntax(address: &str, schema: &str) -> Result<(), Error> {
+    // A password among such parameters would be shown as part of the host or the database.
+    let has_parameters = |part: &str| part.contains([';', '&']) && part.contains('=');
+    if has_parameters(address) || has_parameters(schema) {
+        return Err(invalid("parameters start with `?` and are separated by `&`"));
+    }
+    if address.contains('(') {
+        return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
+    }
+    Ok(())
+}
+
+fn parse_zone(name: &str, value: &str) -> Result<Zone, Error> {
+    value.parse::<Zone>().map_err(|error| invalid(&format!("`{name}`: {error}")))
+}
+
+fn parse_seconds(name: &str, value: &str) -> Result<Duration, Error> {
+    match value.parse::<u64>() {
+        Ok(seconds) => Ok(Duration::from_secs(seconds)),
+        Err(_) => Err(invalid(&format!("`{name}={value}` is not a number of seconds"))),
     }
 }
 

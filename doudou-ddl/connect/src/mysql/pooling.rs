@@ -21,17 +21,23 @@ pub async fn session_changes(batcher: &mut Batcher) -> sqlx::Result<bool> {
         Some(_) => return Ok(false),
         None => {}
     }
-    let mut sessions = Vec::new();
+
+    let mut session_ids = Vec::new();
+    let mut has_lost_table = false;
     for _ in 0..READS {
         // A query without the table could be sent to a replica.
         let answer = batcher.query(format!("SELECT CONNECTION_ID(), COUNT(*) FROM {TABLE}")).await;
         match answer.error {
             Some(error) if error::is_lost(&error) => return Err(error),
-            Some(error) if error::code(&error) == Some(error::NO_SUCH_TABLE) => sessions.push(None),
+            // Only the session that has created a temporary table sees it.
+            Some(error) if error::code(&error) == Some(error::NO_SUCH_TABLE) => {
+                has_lost_table = true;
+            }
             Some(_) => {}
-            None => sessions.extend(answer.sets.iter().flatten().map(|row| Some(row.text(0)))),
+            None => session_ids.extend(answer.sets.iter().flatten().map(|row| row.text(0))),
         }
     }
+
     batcher.query(format!("DROP TEMPORARY TABLE IF EXISTS {TABLE}")).await;
-    Ok(sessions.iter().any(|session| session.is_none() || *session != sessions[0]))
+    Ok(has_lost_table || session_ids.iter().any(|id| *id != session_ids[0]))
 }

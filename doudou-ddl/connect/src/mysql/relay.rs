@@ -61,12 +61,23 @@ fn ticket(token: &str, options: &ConnectOptions) -> String {
     format!("{token}:{}:{}", encode(&options.user), encode(password))
 }
 
-/// Returns the user and the password of a ticket, each with a final NUL.
-fn read_ticket(ticket: &[u8], relay: &Relay) -> io::Result<[Vec<u8>; 2]> {
+/// The account in a [`ticket`]. Each part ends with a NUL, as the protocol sends it.
+struct Account {
+    user: Vec<u8>,
+    password: Vec<u8>,
+}
+
+/// Returns the account in a ticket. Fails unless the ticket has the relay's token.
+fn read_ticket(ticket: &[u8], relay: &Relay) -> io::Result<Account> {
     let mut parts = ticket.split(|byte| *byte == b':');
-    let [token, user, password] = std::array::from_fn(|_| parts.next().unwrap_or_default());
+    let token = parts.next().unwrap_or_default();
+    let user = parts.next().unwrap_or_default();
+    let password = parts.next().unwrap_or_default();
     relay.admit(token)?;
-    Ok([user, password].map(|text| percent_decode(text).chain([0]).collect()))
+    Ok(Account {
+        user: percent_decode(user).chain([0]).collect(),
+        password: percent_decode(password).chain([0]).collect(),
+    })
 }
 
 /// One side of the login, with the sequence number of its next packet.
@@ -76,6 +87,7 @@ struct Peer<S> {
 }
 
 impl<S: Stream> Peer<S> {
+    /// Reads the body of a packet. The header has three bytes of length, and the sequence number.
     async fn read(&mut self) -> io::Result<Vec<u8>> {
         let header = self.stream.read_u32_le().await?;
         let length = (header & 0xff_ffff) as usize;
@@ -84,7 +96,8 @@ impl<S: Stream> Peer<S> {
         }
         self.sequence = header.to_le_bytes()[3].wrapping_add(1);
         let mut packet = vec![0; length];
-        self.stream.read_exact(&mut packet).await.map(|_| packet)
+        self.stream.read_exact(&mut packet).await?;
+        Ok(packet)
     }
 
     async fn write(&mut self, packet: &[u8]) -> io::Result<()> {
@@ -104,55 +117,60 @@ struct Login;
 impl Handshake for Login {
     async fn run(client: &mut TcpStream, relay: &Relay) -> Option<Box<dyn Stream>> {
         let mut client = Peer { stream: client, sequence: 0 };
-        let result = tokio::time::timeout(relay.route.timeout, log_in(&mut client, relay));
-        match result.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
-            Ok(server) => server,
-            Err(cause) => {
-                let text = format!("#{RELAY_FAILURE}{}", error::describe(&cause.into()));
-                let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
-                client.write(&packet).await.ok().and(None)
-            }
-        }
+        let login = tokio::time::timeout(relay.route.timeout, log_in(&mut client, relay));
+        let cause = match login.await {
+            Ok(Ok(server)) => return server,
+            Ok(Err(cause)) => cause,
+            Err(_elapsed) => io::Error::from(ErrorKind::TimedOut),
+        };
+
+        // The driver learns the cause from an error packet, as if the server had sent it.
+        let text = format!("#{RELAY_FAILURE}{}", error::describe(&cause.into()));
+        let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
+        let _ = client.write(&packet).await;
+        None
     }
 }
 
-/// Returns `None` if the server refused the client.
+/// Logs the driver in, and returns the encrypted stream to the server. Returns `None` if the server
+/// refused the client.
 async fn log_in(
     client: &mut Peer<&mut TcpStream>,
     relay: &Relay,
 ) -> io::Result<Option<Box<dyn Stream>>> {
     let mut server = Peer { stream: relay.route.connect().await?, sequence: 0 };
-    let mut greeting = server.read().await?;
+    let greeting = server.read().await?;
     if greeting.first() == Some(&ERR) {
-        return client.write(&greeting).await.map(|()| None);
+        client.write(&greeting).await?;
+        return Ok(None);
     }
-    // After the version come its NUL, the connection id, 8 bytes of the nonce and a filler.
-    let version = greeting.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
-    if greeting.get(version + 15).ok_or_else(malformed)? & CLIENT_SSL == 0 {
-        return Err(io::Error::other(error::NO_TLS));
-    }
-    // The driver would start an RSA exchange. With another plugin, the server asks for a switch.
-    if let Some(start) = greeting.strip_suffix(SHA256_PASSWORD) {
-        greeting = [start, b"mysql_native_password\0"].concat();
-    }
+    let greeting = greeting_for_driver(greeting)?;
     client.write(&greeting).await?;
 
+    // In the driver's `HandshakeResponse`, a start of fixed length is followed by the user name,
+    // which is the ticket.
     let mut response = client.read().await?;
     let (request, rest) = response.split_at_mut_checked(SSL_REQUEST).ok_or_else(malformed)?;
-    let end = rest.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
-    let [user, password] = read_ticket(&rest[..end], relay)?;
+    let ticket_end = rest.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
+    let Account { user, password } = read_ticket(&rest[..ticket_end], relay)?;
+
+    // That start alone, with the flag for TLS, is an `SSLRequest`. The whole response follows over
+    // TLS, with the real user in place of the ticket.
     request[1] |= CLIENT_SSL;
     server.write(request).await?;
     let stream: Box<dyn Stream> = Box::new(relay::encrypt(server.stream, &relay.route).await?);
     let mut server = Peer { stream, sequence: server.sequence };
-    server.write(&[request, &user[..], &rest[end + 1..]].concat()).await?;
+    server.write(&[request, &user[..], &rest[ticket_end + 1..]].concat()).await?;
 
+    // Pass the authentication on until the server accepts or refuses it.
     loop {
         let packet = server.read().await?;
         match &*packet {
             [OK, ..] => return client.write(&packet).await.map(|()| Some(server.stream)),
             [ERR, ..] => return client.write(&packet).await.map(|()| None),
+            // The `OK` follows without a reply.
             FAST_AUTH_SUCCESS => {}
+            // These two ask for the password itself, which the driver doesn't send without TLS.
             PERFORM_FULL_AUTHENTICATION => server.write(&password).await?,
             [AUTH_SWITCH, plugin @ ..] if plugin.starts_with(SHA256_PASSWORD) => {
                 server.write(&password).await?;
@@ -163,4 +181,22 @@ async fn log_in(
             }
         }
     }
+}
+
+/// Returns the server's greeting as the driver must see it. Fails if the server offers no TLS.
+fn greeting_for_driver(greeting: Vec<u8>) -> io::Result<Vec<u8>> {
+    // After the version come its NUL, the connection id, 8 bytes of the nonce and a filler. The
+    // capability flags follow.
+    let version_end = greeting.iter().position(|byte| *byte == 0).ok_or_else(malformed)?;
+    let second_flags_byte = *greeting.get(version_end + 15).ok_or_else(malformed)?;
+    if second_flags_byte & CLIENT_SSL == 0 {
+        return Err(io::Error::other(error::NO_TLS));
+    }
+
+    // The greeting ends with the name of a plugin. With this one, the driver would start an RSA
+    // exchange. If it answers for another plugin, the server asks for a switch.
+    if let Some(start) = greeting.strip_suffix(SHA256_PASSWORD) {
+        return Ok([start, b"mysql_native_password\0"].concat());
+    }
+    Ok(greeting)
 }

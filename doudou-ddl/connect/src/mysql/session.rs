@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use doudou_model::mysql::model::{Charsets, Server};
 
-use super::batch::{Batcher, Row};
+use super::batch::{Answer, Batcher, Row};
 use super::hosts::SetUp;
+use super::variables::find;
 use super::zone::{self, Clock};
 use super::{ConnectOptions, NO_SELECT_LIMIT, Node, Product, error};
 use crate::Error;
@@ -111,13 +112,55 @@ async fn configure(
     lock_wait: Duration,
     warnings: &mut Vec<String>,
 ) -> Result<Session, Error> {
+    let sets = query_properties(batcher).await?;
+    // The number of `SET` statements at the start varies, so the results are counted from the end.
+    let [.., facts, charsets, collations, variable_rows, _set_zone] = &*sets else {
+        return Err(incomplete());
+    };
+    let facts = Facts::from_row(facts.first().ok_or_else(incomplete)?);
+    let variables: Vec<_> =
+        variable_rows.iter().map(|row| (row.text(0).to_lowercase(), row.last())).collect();
+    let node = Node::read(&mut batcher.inner, &variables)
+        .await
+        .map_err(|error| Error::server(READING, &error))?;
+
+    let product = Product::supported(&facts.version, &facts.version_comment)?;
+    let charsets = read_charsets(charsets, collations, variable_rows);
+    let mut server = read_server(product, &facts, charsets, &variables);
+    let policy = read_policy(&server, &variables);
+    if let Some(bytes) = facts.max_allowed_packet {
+        batcher.packet = bytes as usize;
+    }
+
+    let settings = needed_settings(lock_wait, &server, &node, &variables);
+    set(batcher, &settings, warnings).await?;
+    if is_on(&variables, GENERATE_KEYS) && variable_requiring_key(&variables).is_none() {
+        // This needs a privilege. Without it the server adds keys, which the comparison ignores.
+        set(batcher, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
+    }
+
+    // Older versions of MariaDB can't set it for a session. The comparison then expects their defaults.
+    let overrides_timestamps =
+        !server.explicit_timestamps && batcher.query(SET_EXPLICIT.to_owned()).await.error.is_none();
+    server.explicit_timestamps |= overrides_timestamps;
+
+    Ok(Session {
+        server,
+        product,
+        database: facts.database,
+        id: facts.connection_id,
+        policy,
+        node,
+        overrides_timestamps,
+        clock: None,
+        usual_zone: facts.time_zone,
+    })
+}
+
+/// Sends the first batch of a session, and returns the rows of each statement. The last five are the
+/// [`Facts`], the charsets, the collations, the variables, and the empty result of setting the zone.
+async fn query_properties(batcher: &mut Batcher) -> Result<Vec<Vec<Row>>, Error> {
     let names: Vec<_> = SETTINGS.iter().map(|(name, _)| *name).chain(PROPERTIES).collect();
-    // The limits are lifted first, because they apply to the queries of this batch too. MariaDB
-    // skips comments with a MySQL 5.7 version number.
-    let limits = format!(
-        "SET sql_select_limit = {NO_SELECT_LIMIT} /*!50708 , max_execution_time = 0 */ \
-         /*M!100101 , max_statement_time = 0 */, sql_big_selects = 1"
-    );
     let batch = format!(
         "SET NAMES utf8mb4; \
          SET sql_mode = '{STRICT}', autocommit = 1, foreign_key_checks = 1; \
@@ -132,85 +175,116 @@ async fn configure(
         names.join("', '"),
         Node::VARIABLES
     );
-    let ask = async |batcher: &mut Batcher| match batcher.query(format!("{limits}; {batch}")).await
-    {
-        answer if answer.sets.is_empty() => batcher.query(batch.clone()).await,
-        answer => answer,
-    };
-    let mut answer = ask(batcher).await;
-    if answer.sets.len() <= 1 && !answer.error.as_ref().is_some_and(error::is_lost) {
+
+    let mut answer = query_without_limits(batcher, &batch).await;
+    // A proxy may refuse a packet with several statements, or run only the first.
+    let is_lost = answer.error.as_ref().is_some_and(error::is_lost);
+    if answer.sets.len() <= 1 && !is_lost {
         batcher.sends_singly = true;
-        answer = ask(batcher).await;
+        answer = query_without_limits(batcher, &batch).await;
     }
-    let answer = answer.complete(READING)?;
-    let [.., facts, charsets, collations, variables, _] = &*answer else {
-        return Err(incomplete());
-    };
-    let facts = facts.first().ok_or_else(incomplete)?;
-    let pairs: Vec<_> =
-        variables.iter().map(|row| (row.text(0).to_lowercase(), row.last())).collect();
-    let node = Node::read(&mut batcher.inner, &pairs)
-        .await
-        .map_err(|error| Error::server(READING, &error))?;
-    let value = |name: &str| {
-        pairs.iter().find(|variable| variable.0 == name).map(|variable| variable.1.clone())
-    };
-    let is_on = |name: &str| value(name).is_some_and(|value| value == "ON");
+    answer.complete(READING)
+}
 
-    let product = Product::supported(&facts.text(0), &facts.text(1))?;
-    let mut server = read_server(product, facts, read_charsets(charsets, collations, variables));
-    if server.mariadb(10, 6, 1)
-        && value("old_mode").is_some_and(|mode| !mode.contains("UTF8_IS_UTF8MB3"))
-    {
-        server.charsets.collations.insert("utf8_general_ci".to_owned(), "utf8mb4".to_owned());
+/// Lifts the server's limits for queries, which apply to `batch` too, and then runs `batch`. If they
+/// can't be lifted, it runs `batch` alone.
+async fn query_without_limits(batcher: &mut Batcher, batch: &str) -> Answer {
+    // MariaDB skips comments with a MySQL 5.7 version number.
+    let limits = format!(
+        "SET sql_select_limit = {NO_SELECT_LIMIT} /*!50708 , max_execution_time = 0 */ \
+         /*M!100101 , max_statement_time = 0 */, sql_big_selects = 1"
+    );
+    let answer = batcher.query(format!("{limits}; {batch}")).await;
+    if answer.sets.is_empty() {
+        return batcher.query(batch.to_owned()).await;
     }
-    if let Some(bytes) = facts.number(8) {
-        batcher.packet = bytes as usize;
+    answer
+}
+
+/// The row of the first `SELECT` in [`query_properties`].
+struct Facts {
+    version: String,
+    version_comment: String,
+    database: String,
+    charset: String,
+    collation: String,
+    engine: String,
+    explicit_timestamps: bool,
+    lower_case_tables: bool,
+    max_allowed_packet: Option<u64>,
+    connection_id: u64,
+    /// The session's zone before the batch sets it to UTC.
+    time_zone: String,
+}
+
+impl Facts {
+    fn from_row(row: &Row) -> Self {
+        Self {
+            version: row.text(0),
+            version_comment: row.text(1),
+            database: row.text(2),
+            charset: row.text(3),
+            collation: row.text(4),
+            engine: row.text(5),
+            explicit_timestamps: row.number(6) != Some(0),
+            lower_case_tables: row.number(7) != Some(0),
+            max_allowed_packet: row.number(8),
+            connection_id: row.number(9).unwrap_or(0),
+            time_zone: row.text(10),
+        }
     }
-    let requires_key = ["sql_require_primary_key", "innodb_force_primary_key"]
+}
+
+fn is_on(variables: &[(String, String)], name: &str) -> bool {
+    find(variables, name) == Some("ON")
+}
+
+/// Returns the variable that requires every table to have a primary key, if one is on.
+fn variable_requiring_key(variables: &[(String, String)]) -> Option<&'static str> {
+    ["sql_require_primary_key", "innodb_force_primary_key"]
         .into_iter()
-        .find(|name| is_on(name));
-    let policy = Policy {
-        primary_key: requires_key.filter(|_| !is_on(GENERATE_KEYS)),
-        unique_references: is_on("restrict_fk_on_non_standard_key"),
-        deterministic_defaults: !server.is_mariadb()
-            && is_on("log_bin")
-            && is_on("sql_log_bin")
-            && value("binlog_format").is_none_or(|format| format != "STATEMENT"),
-    };
+        .find(|name| is_on(variables, name))
+}
 
-    let seconds = lock_wait_seconds(lock_wait, &server);
-    let mut settings = vec![format!("lock_wait_timeout = {seconds}")];
-    let differing = SETTINGS
-        .iter()
-        .filter(|(name, desired)| value(name).is_some_and(|actual| actual != *desired));
-    settings.extend(differing.map(|(name, value)| format!("{name} = {value}")));
-    settings.extend(node.current_reads(true));
-    set(batcher, &settings, warnings).await?;
-    if is_on(GENERATE_KEYS) && requires_key.is_none() {
-        // This needs a privilege. Without it the server adds keys, which the comparison ignores.
-        set(batcher, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
+fn read_policy(server: &Server, variables: &[(String, String)]) -> Policy {
+    // A server that generates the missing primary keys refuses no table for the lack of one.
+    let primary_key =
+        if is_on(variables, GENERATE_KEYS) { None } else { variable_requiring_key(variables) };
+    let writes_binary_log = is_on(variables, "log_bin") && is_on(variables, "sql_log_bin");
+    Policy {
+        primary_key,
+        unique_references: is_on(variables, "restrict_fk_on_non_standard_key"),
+        deterministic_defaults: !server.is_mariadb()
+            && writes_binary_log
+            && find(variables, "binlog_format") != Some("STATEMENT"),
     }
-    // Older versions of MariaDB can't set it for a session. The comparison then expects their defaults.
-    let overrides_timestamps =
-        !server.explicit_timestamps && batcher.query(SET_EXPLICIT.to_owned()).await.error.is_none();
-    server.explicit_timestamps |= overrides_timestamps;
-    Ok(Session {
-        server,
-        product,
-        database: facts.text(2),
-        id: facts.number(9).unwrap_or(0),
-        policy,
-        node,
-        overrides_timestamps,
-        clock: None,
-        usual_zone: facts.text(10),
-    })
+}
+
+/// Returns the assignments that the session still needs, each as `name = value`.
+fn needed_settings(
+    lock_wait: Duration,
+    server: &Server,
+    node: &Node,
+    variables: &[(String, String)],
+) -> Vec<String> {
+    let seconds = lock_wait_seconds(lock_wait, server);
+    let mut settings = vec![format!("lock_wait_timeout = {seconds}")];
+    for (name, desired) in SETTINGS {
+        if find(variables, name).is_some_and(|actual| actual != desired) {
+            settings.push(format!("{name} = {desired}"));
+        }
+    }
+    if let Some(assignment) = node.current_reads(true) {
+        settings.push(assignment);
+    }
+    settings
 }
 
 /// Returns the nearest `lock_wait_timeout` that the server accepts.
 pub fn lock_wait_seconds(wait: Duration, server: &Server) -> u64 {
-    wait.as_secs().clamp(u64::from(!server.is_mariadb()), MAX_LOCK_WAIT)
+    // MariaDB also accepts 0, and MySQL doesn't.
+    let shortest = u64::from(!server.is_mariadb());
+    wait.as_secs().clamp(shortest, MAX_LOCK_WAIT)
 }
 
 /// Applies as many settings as possible. Proxies such as Vitess list variables that they can't set.
@@ -222,6 +296,8 @@ async fn set(
     if batcher.query(format!("SET {}", settings.join(", "))).await.error.is_none() {
         return Ok(());
     }
+
+    // One refused assignment fails the whole statement, so each is now sent alone.
     for setting in settings {
         let Some(error) = batcher.query(format!("SET {setting}")).await.error else { continue };
         if error::is_lost(&error) {
@@ -232,17 +308,30 @@ async fn set(
     Ok(())
 }
 
-fn read_server(product: Product, facts: &Row, charsets: Charsets) -> Server {
-    Server {
+fn read_server(
+    product: Product,
+    facts: &Facts,
+    charsets: Charsets,
+    variables: &[(String, String)],
+) -> Server {
+    let mut server = Server {
         flavor: product.flavor,
         version: product.version,
-        charset: facts.text(3),
-        collation: facts.text(4),
-        engine: facts.text(5),
-        explicit_timestamps: facts.number(6) != Some(0),
-        lower_case_tables: facts.number(7) != Some(0),
+        charset: facts.charset.clone(),
+        collation: facts.collation.clone(),
+        engine: facts.engine.clone(),
+        explicit_timestamps: facts.explicit_timestamps,
+        lower_case_tables: facts.lower_case_tables,
         charsets,
+    };
+
+    // From MariaDB 10.6.1, `utf8` means `utf8mb4` unless `old_mode` keeps its old meaning.
+    if server.mariadb(10, 6, 1)
+        && find(variables, "old_mode").is_some_and(|mode| !mode.contains("UTF8_IS_UTF8MB3"))
+    {
+        server.charsets.collations.insert("utf8_general_ci".to_owned(), "utf8mb4".to_owned());
     }
+    server
 }
 
 fn incomplete() -> Error {
@@ -253,17 +342,25 @@ fn incomplete() -> Error {
     }
 }
 
+/// Collects the server's charsets and collations from the results of [`query_properties`].
 fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Charsets {
     let mut known = Charsets::default();
     for row in charsets {
-        known.defaults.insert(row.text(0), row.text(1));
-        known.widths.insert(row.text(0), row.number(2).unwrap_or(1) as u32);
+        let charset = row.text(0);
+        let default_collation = row.text(1);
+        let bytes_per_character = row.number(2).unwrap_or(1) as u32;
+        known.defaults.insert(charset.clone(), default_collation);
+        known.widths.insert(charset, bytes_per_character);
     }
+
     for row in collations {
         // MariaDB 10.10+ has the full name (`utf8mb4_uca1400_ai_ci`) in a third column.
-        let name = if row.bytes(2).is_some() { row.text(2) } else { row.text(0) };
-        known.collations.insert(name, row.text(1));
+        let collation = if row.bytes(2).is_some() { row.text(2) } else { row.text(0) };
+        let charset = row.text(1);
+        known.collations.insert(collation, charset);
     }
+
+    // Two variables override the default collations of the catalogue.
     for row in variables {
         match &*row.text(0) {
             // utf8mb3=utf8mb3_uca1400_ai_ci,utf8mb4=utf8mb4_uca1400_ai_ci

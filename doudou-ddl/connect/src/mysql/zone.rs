@@ -37,17 +37,19 @@ const SETTING: &str = "setting the time zone";
 
 /// Returns the offsets of a zone in the coming year. `zone` is SQL.
 pub(super) async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32>, Error> {
-    let offset = |time| {
-        let time = format!("TIMESTAMPADD(SECOND, {time}, '1970-01-01 00:00:00')");
-        format!("TIMESTAMPDIFF(SECOND, {time}, CONVERT_TZ({time}, '+00:00', {zone}))")
-    };
-    let query = format!("SELECT {}", coming_year().map(offset).collect::<Vec<_>>().join(", "));
-    let rows = batcher.query(query).await.complete(SETTING)?;
-    let texts = rows.iter().flatten().flat_map(Row::texts);
+    let columns: Vec<_> = coming_year().map(|time| offset_expression(time, zone)).collect();
+    let sets = batcher.query(format!("SELECT {}", columns.join(", "))).await.complete(SETTING)?;
+    let texts = sets.iter().flatten().flat_map(Row::texts);
     Ok(texts.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0)).collect())
 }
 
-/// Sets the zone of a new session, which is UTC so far.
+/// Returns the SQL for the offset of `zone` at a Unix time, in seconds.
+fn offset_expression(time: i64, zone: &str) -> String {
+    let time = format!("TIMESTAMPADD(SECOND, {time}, '1970-01-01 00:00:00')");
+    format!("TIMESTAMPDIFF(SECOND, {time}, CONVERT_TZ({time}, '+00:00', {zone}))")
+}
+
+/// Sets the zone of a new session, which is UTC so far. Returns `None` if all stays in UTC.
 ///
 /// # Errors
 /// The server doesn't know the zone, or a query fails.
@@ -57,31 +59,42 @@ pub async fn apply(
 ) -> Result<Option<Clock>, Error> {
     let Some(zone) = options.time_zone().cloned() else { return Ok(None) };
     let mut timestamps = zone.clone();
-    // A proxy that repeats a setting in its pooled sessions accepts only a literal.
-    let set = |value: &str| format!("SET time_zone = {}", string(value));
     let mut session = match &options.session_zone {
         None => global_zone(batcher).await?,
-        Some(own) if own.is_utc() && zone.is_utc() => return Ok(None),
-        Some(own) => own.to_string(),
+        Some(session_zone) if session_zone.is_utc() && zone.is_utc() => return Ok(None),
+        Some(session_zone) => session_zone.to_string(),
     };
-    let mut answer = batcher.query(set(&session)).await;
-    if let Some(own) = &options.session_zone
+    let mut answer = batcher.query(set_zone_statement(&session)).await;
+
+    // A server without time zone tables knows no names, but accepts the zone's offset.
+    if let Some(session_zone) = &options.session_zone
         && answer.error.as_ref().and_then(error::code) == Some(UNKNOWN_ZONE)
     {
-        let offset = own.lasting_offset().ok_or_else(|| unknown(own))?;
+        let offset = session_zone.lasting_offset().ok_or_else(|| unknown(session_zone))?;
         if options.client_zone.is_none() {
+            // The server then converts all `timestamp` values by this offset, also those from a
+            // time when the zone had another one.
             timestamps = Zone(TimeZone::fixed(offset));
         }
         session = offset_text(offset.seconds());
-        answer = batcher.query(set(&session)).await;
+        answer = batcher.query(set_zone_statement(&session)).await;
     }
     answer.complete(&format!("{SETTING} to {session}"))?;
-    let found = offsets(batcher, "@@session.time_zone").await?;
-    let is_wrong = !coming_year().map(|time| zone.offset_at(time)).eq(found.iter().copied());
-    let mut offsets: Vec<_> = found.into_iter().map(offset_text).collect();
+
+    let session_offsets = offsets(batcher, "@@session.time_zone").await?;
+    let declared_offsets = coming_year().map(|time| zone.offset_at(time));
+    let is_wrong = !declared_offsets.eq(session_offsets.iter().copied());
+
+    let mut offsets: Vec<_> = session_offsets.into_iter().map(offset_text).collect();
     offsets.sort();
     offsets.dedup();
     Ok(Some(Clock { zone, timestamps, session, offsets, is_wrong }))
+}
+
+/// Returns the statement that sets the session's zone. It has a literal even for the global zone,
+/// because a proxy that repeats a setting in its pooled sessions accepts nothing else.
+fn set_zone_statement(zone: &str) -> String {
+    format!("SET time_zone = {}", string(zone))
 }
 
 async fn global_zone(batcher: &mut Batcher) -> Result<String, Error> {
@@ -122,7 +135,10 @@ impl Clock {
 
     /// Describes a `CONVERT_TZ` in which [`correct`](Self::correct) replaces the clock.
     pub fn double_shift(&self, sql: &str) -> Option<String> {
-        let expression = converted_clock(sql).filter(|_| self.is_wrong)?;
+        if !self.is_wrong {
+            return None;
+        }
+        let expression = converted_clock(sql)?;
         Some(format!(
             "`{expression:.200}` may shift its time twice, because the server's clock is replaced \
              by that of {}; write `now()` alone for that time, or convert `utc_timestamp()`",
@@ -134,80 +150,151 @@ impl Clock {
 /// Returns the first function that converts between a Unix time and the zone of the session, unless
 /// a `CONVERT_TZ` corrects its time.
 pub fn conversion<'a>(tokens: &[Token<'a>]) -> Option<&'a str> {
-    let is = |at, words| is_at(tokens, at, words);
-    let converts = |at: &usize| {
-        is(*at, "FROM_UNIXTIME UNIX_TIMESTAMP")
-            && is(at + 1, "(")
-            && !is(at + 2, ") NOW CURRENT_TIMESTAMP CONVERT_TZ")
-            && !at.checked_sub(2).is_some_and(|outer| is(outer, "CONVERT_TZ"))
-    };
-    (0..tokens.len()).find(converts).map(|at| tokens[at].text)
+    for (at, token) in tokens.iter().enumerate() {
+        let is_call = token.is("FROM_UNIXTIME UNIX_TIMESTAMP") && is_at(tokens, at + 1, "(");
+        if !is_call {
+            continue;
+        }
+
+        // Without an argument or with the session's own clock, the zone doesn't affect the result.
+        let has_safe_argument = is_at(tokens, at + 2, ") NOW CURRENT_TIMESTAMP CONVERT_TZ");
+        let is_in_convert_tz = at >= 2 && tokens[at - 2].is("CONVERT_TZ");
+        if !has_safe_argument && !is_in_convert_tz {
+            return Some(token.text);
+        }
+    }
+    None
 }
+
+/// The names of the clock that need no brackets.
+const CLOCK_KEYWORDS: &str = "CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME CURRENT_DATE CURRENT_TIME";
+/// The names of the clock that may be those of columns or tables if no brackets follow.
+const CLOCK_FUNCTIONS: &str = "NOW SYSDATE CURDATE CURTIME";
 
 /// A call of the clock, such as `now(3)`.
 struct Call<'a> {
     /// The indexes of its tokens.
     tokens: Range<usize>,
-    /// The function that takes its part of the time, if it has only a part.
+    /// `DATE` or `TIME` if the call gives only that part of the time. Otherwise it is empty.
     part: &'static str,
+    /// The number of digits after the seconds, or an empty text.
     digits: &'a str,
 }
 
 /// Finds the calls of the clock that must give the time of the declared zone.
 fn clock_calls<'a>(tokens: &[Token<'a>]) -> Vec<Call<'a>> {
-    const KEYWORDS: &str = "CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME CURRENT_DATE CURRENT_TIME";
     let mut calls = Vec::new();
-    // The depth of brackets within `UNIX_TIMESTAMP(…)`, which expects the session's own time,
-    // unless it converts a local one.
+    // The argument of `UNIX_TIMESTAMP(…)` is skipped, because that function expects the session's
+    // own time, unless a `CONVERT_TZ` converts a local one. This is the depth of brackets within it.
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {
-        let is = |ahead: usize, words| is_at(tokens, at + ahead, words);
-        let follows = |words| at > 0 && tokens[at - 1].is(words);
-        if depth > 0 || follows("UNIX_TIMESTAMP") && !is(1, "CONVERT_TZ") {
-            depth += i32::from(is(0, "(")) - i32::from(depth > 0 && is(0, ")"));
-            continue;
+        let is_skipped = depth > 0
+            || (follows(tokens, at, "UNIX_TIMESTAMP") && !is_at(tokens, at + 1, "CONVERT_TZ"));
+        if is_skipped {
+            if token.is("(") {
+                depth += 1;
+            } else if depth > 0 && token.is(")") {
+                depth -= 1;
+            }
+        } else if let Some(call) = clock_call_at(tokens, at) {
+            calls.push(call);
         }
-        let has_digits = is(1, "(") && is(2, "0 1 2 3 4 5 6") && is(3, ")");
-        let length = if has_digits { 3 } else { 2 * usize::from(is(1, "(") && is(2, ")")) };
-        let is_clock = token.kind == Kind::Word
-            && (is(0, KEYWORDS) || length > 0 && is(0, "NOW SYSDATE CURDATE CURTIME"));
-        if !is_clock || follows(". @") {
-            continue;
-        }
-        let part = [("DATE", "CURDATE CURRENT_DATE"), ("TIME", "CURTIME CURRENT_TIME")];
-        let part = part.into_iter().find(|part| is(0, part.1)).map_or("", |part| part.0);
-        let digits = if has_digits { tokens[at + 2].text } else { "" };
-        calls.push(Call { tokens: at..at + length + 1, part, digits });
     }
     calls
 }
 
-fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
-    let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
-    let mut corrected = String::new();
-    let mut end = 0;
-    for Call { tokens: call, part, digits } in clock_calls(&tokens) {
-        corrected += &sql[end..tokens[call.start].start];
-        corrected += &format!("{part}(UTC_TIMESTAMP({digits}) + INTERVAL {offset} SECOND)");
-        end = tokens[call.end - 1].range().end;
+/// Returns the call of the clock that begins with the token at index `at`, if there is one.
+fn clock_call_at<'a>(tokens: &[Token<'a>], at: usize) -> Option<Call<'a>> {
+    let name = &tokens[at];
+    // `shop.now()` and `@localtime` are the user's own names.
+    if name.kind != Kind::Word || follows(tokens, at, ". @") {
+        return None;
     }
-    if end == 0 { sql.into() } else { (corrected + &sql[end..]).into() }
+
+    let opens = is_at(tokens, at + 1, "(");
+    let has_digits = opens && is_at(tokens, at + 2, "0 1 2 3 4 5 6") && is_at(tokens, at + 3, ")");
+    let has_empty_brackets = opens && is_at(tokens, at + 2, ")");
+    let has_brackets = has_digits || has_empty_brackets;
+    let is_clock = name.is(CLOCK_KEYWORDS) || (has_brackets && name.is(CLOCK_FUNCTIONS));
+    if !is_clock {
+        return None;
+    }
+
+    let (token_count, digits) = if has_digits {
+        (4, tokens[at + 2].text)
+    } else if has_empty_brackets {
+        (3, "")
+    } else {
+        (1, "")
+    };
+    let part = if name.is("CURDATE CURRENT_DATE") {
+        "DATE"
+    } else if name.is("CURTIME CURRENT_TIME") {
+        "TIME"
+    } else {
+        ""
+    };
+    Some(Call { tokens: at..at + token_count, part, digits })
 }
 
-/// Returns the first `CONVERT_TZ(…)` that has such a call.
+/// Whether the token before index `at` is one of `words`.
+fn follows(tokens: &[Token<'_>], at: usize, words: &str) -> bool {
+    at > 0 && tokens[at - 1].is(words)
+}
+
+/// Replaces each of the [`clock_calls`] with the time in UTC plus `offset` seconds.
+fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
+    let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
+    let calls = clock_calls(&tokens);
+    if calls.is_empty() {
+        return sql.into();
+    }
+
+    let mut corrected = String::new();
+    // The number of bytes of `sql` that have been copied or replaced.
+    let mut done = 0;
+    for Call { tokens: call, part, digits } in calls {
+        corrected += &sql[done..tokens[call.start].start];
+        corrected += &format!("{part}(UTC_TIMESTAMP({digits}) + INTERVAL {offset} SECOND)");
+        done = tokens[call.end - 1].range().end;
+    }
+    corrected += &sql[done..];
+    corrected.into()
+}
+
+/// Returns the first `CONVERT_TZ(…)` that contains one of the [`clock_calls`].
 fn converted_clock(sql: &str) -> Option<&str> {
     let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
     let calls = clock_calls(&tokens);
-    let mut starts = (0..tokens.len()).filter(|at| tokens[*at].is("CONVERT_TZ"));
-    starts.find_map(|start| {
-        let mut depth = 0;
-        let end = (start + 1..tokens.len()).find(|at| {
-            depth += i32::from(tokens[*at].is("(")) - i32::from(tokens[*at].is(")"));
-            depth <= 0
-        })?;
-        let next = calls.get(calls.partition_point(|call| call.tokens.start < start))?;
-        (next.tokens.start < end).then(|| &sql[tokens[start].start..tokens[end].range().end])
-    })
+    for (start, token) in tokens.iter().enumerate() {
+        if !token.is("CONVERT_TZ") {
+            continue;
+        }
+        let Some(end) = end_of_brackets(&tokens, start + 1) else { continue };
+
+        let next_call = calls.get(calls.partition_point(|call| call.tokens.start < start));
+        if next_call.is_some_and(|call| call.tokens.start < end) {
+            return Some(&sql[token.start..tokens[end].range().end]);
+        }
+    }
+    None
+}
+
+/// Returns the index of the `)` that closes the `(` at index `open`, or `open` itself if that token
+/// is no `(`. Returns `None` if the tokens end first.
+fn end_of_brackets(tokens: &[Token<'_>], open: usize) -> Option<usize> {
+    let mut depth = 0;
+    for (at, token) in tokens.iter().enumerate().skip(open) {
+        if token.is("(") {
+            depth += 1;
+        } else if token.is(")") {
+            depth -= 1;
+        }
+        if depth <= 0 {
+            return Some(at);
+        }
+    }
+    None
 }
 
 #[cfg(test)]

@@ -22,10 +22,13 @@ const SETTING: &str = "PGPOOL SHOW load_balance_mode /* a probe of doudou; an er
 /// `host`, which indicates a proxy.
 pub(super) async fn spreads_reads(connection: &mut PgConnection, host: &Host) -> bool {
     let Ok(Some(row)) = connection.fetch_optional(REPLICATED).await else { return false };
-    let text = |index| row.try_get::<String, _>(index).ok();
-    if text(0) == Some(host.port.to_string()) && leads_to(host, text(1)).await {
+    let server_port = row.try_get::<String, _>(0).ok();
+    let server_ip = row.try_get::<String, _>(1).ok();
+    let is_direct = server_port == Some(host.port.to_string()) && leads_to(host, server_ip).await;
+    if is_direct {
         return false;
     }
+
     let answer = connection.fetch_all(SETTING).await.unwrap_or_default();
     answer.iter().any(|row| row.try_get_unchecked::<&str, _>(0).is_ok_and(|mode| mode == "on"))
 }
@@ -34,7 +37,6 @@ pub(super) async fn spreads_reads(connection: &mut PgConnection, host: &Host) ->
 /// `server` is `None` if the server was reached through a Unix socket.
 async fn leads_to(host: &Host, server: Option<String>) -> bool {
     let Some(server) = server else { return host.is_socket() };
-    let name = host.address.map_or_else(|| host.name.clone(), |address| address.to_string());
-    let found = tokio::net::lookup_host((name, host.port)).await;
-    found.is_ok_and(|mut all| all.any(|address| address.ip().to_string() == server))
+    let found = tokio::net::lookup_host((host.address_or_name(), host.port)).await;
+    found.is_ok_and(|mut addresses| addresses.any(|address| address.ip().to_string() == server))
 }

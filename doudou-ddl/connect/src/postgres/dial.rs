@@ -40,23 +40,29 @@ pub(super) async fn log_in(
 ) -> sqlx::Result<(PgConnection, SharedSocket)> {
     let token = relay::random_token()?;
     let name = format!("{token}{}", driver.get_application_name().unwrap_or_default());
-    let Some((local_listener, driver)) =
-        LocalListener::open(driver.ssl_mode(PgSslMode::Disable).application_name(&name), host)
-            .await
-    else {
+    // TLS is already set up on `server` if it is wanted, so sqlx itself must not ask for it.
+    let driver = driver.ssl_mode(PgSslMode::Disable).application_name(&name);
+    let Some((local_listener, driver)) = LocalListener::open(driver, host).await else {
         return Err(io::Error::other("cannot open a local socket for the driver").into());
     };
+
+    // sqlx connects to the listener only while its login is polled. The login can't succeed yet,
+    // because nothing answers it.
     let mut login = Box::pin(driver.connect());
     let (client, startup) = tokio::select! {
         admitted = local_listener.admit(&token) => admitted?,
         Err(error) = &mut login => return Err(error),
     };
+
+    // After the `StartupMessage`, the shared socket carries the rest of the login.
     server.write_all(&startup).await?;
     server.flush().await?;
     let shared_socket = SharedSocket::new(client, server);
-    Ok((login.await.map_err(|error| shared_socket.explain(error))?, shared_socket))
+    let connection = login.await.map_err(|error| shared_socket.explain(error))?;
+    Ok((connection, shared_socket))
 }
 
+/// Connects to `host`, and negotiates TLS as `mode` says. It doesn't log in.
 pub(super) async fn open(
     mode: PgSslMode,
     options: &Options,
@@ -70,6 +76,8 @@ pub(super) async fn open(
         PgSslMode::Prefer | PgSslMode::Require => Trust::Any,
         _ => Trust::System,
     };
+
+    // The server answers with one byte: `S` if it offers TLS, and `N` if it doesn't.
     server.write_all(&SSL_REQUEST).await?;
     match server.read_u8().await? {
         b'S' => Ok(Box::new(relay::encrypt_with(server, &route, trust).await?)),
@@ -128,8 +136,14 @@ impl LocalListener {
         let is_abstract = cfg!(target_os = "linux");
         let parent = if is_abstract { "\0" } else { "/tmp/" };
         let path = format!("{parent}doudou-{}", relay::random_token()?);
-        let create = || std::fs::create_dir(&path).map(|()| Folder(path.clone().into()));
-        let _folder = (!is_abstract).then(create).transpose()?;
+        let _folder = if is_abstract {
+            None
+        } else {
+            std::fs::create_dir(&path)?;
+            Some(Folder(path.clone().into()))
+        };
+
+        // sqlx takes the path of a directory, and appends the socket's name as libpq does.
         let listener = tokio::net::UnixListener::bind(format!("{path}/.s.PGSQL.{port}"))?;
         Ok((Self::Unix { listener, _folder }, path))
     }
@@ -149,10 +163,12 @@ impl LocalListener {
     /// Accepts local clients until one presents `token` in its `StartupMessage`. Returns that
     /// client, and its `StartupMessage` with the token removed.
     async fn admit(self, token: &str) -> io::Result<(Box<dyn Stream>, Vec<u8>)> {
+        // The clients are read concurrently, so that one that sends nothing can't block sqlx.
         let mut clients = FuturesUnordered::new();
         let greet = |mut client: Box<dyn Stream>| async move {
             let (startup, given) = read_startup(&mut client).await.ok()?;
-            relay::check_token(&given, token).ok().map(|()| (client, startup))
+            relay::check_token(&given, token).ok()?;
+            Some((client, startup))
         };
         loop {
             tokio::select! {

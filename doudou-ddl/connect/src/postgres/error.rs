@@ -12,6 +12,10 @@ pub(super) const NO_TLS: &str = "server does not support TLS";
 /// SQLSTATE codes. A connection pooler reports every rejected login as a protocol violation.
 pub(super) const PROTOCOL_VIOLATION: &str = "08P01";
 pub(super) const NOT_AUTHORIZED: &str = "28000";
+const TOO_MANY_CONNECTIONS: &str = "53300";
+
+/// The SQLSTATE codes of a server that is shutting down, has crashed, or accepts no connections yet.
+const SERVER_IS_UNAVAILABLE: [&str; 3] = ["57P01", "57P02", "57P03"];
 
 /// The SQLSTATE of errors that come from the TLS relay itself, and not from the server.
 pub(super) const RELAY_FAILURE: &str = "08R01";
@@ -43,26 +47,31 @@ pub enum Retryability {
 
 impl Retryability {
     pub(super) fn of(error: &sqlx::Error) -> Self {
-        let is_away =
-            ["57P01", "57P02", "57P03", RELAY_FAILURE].map(|state| has_state(error, state));
-        let pooler_says = |texts: &[&str]| {
-            let message = error.to_string();
-            has_state(error, PROTOCOL_VIOLATION)
-                && !message.contains("startup parameter")
-                && texts.iter().any(|text| message.contains(text))
-        };
-        match error {
-            _ if has_state(error, "53300") || pooler_says(&POOLER_IS_FULL) => Self::Full,
-            _ if pooler_says(&POOLER_IS_WAITING) => Self::Passing,
+        if has_state(error, TOO_MANY_CONNECTIONS) || pooler_says(error, &POOLER_IS_FULL) {
+            return Self::Full;
+        }
+        if let sqlx::Error::Io(error) = error {
             // The TLS library reports an invalid certificate as `InvalidData`. Retrying won't fix
             // it.
-            sqlx::Error::Io(error) if error.kind() == std::io::ErrorKind::InvalidData => {
-                Self::Lasting
-            }
-            _ if matches!(error, sqlx::Error::Io(_)) || is_away.contains(&true) => Self::Passing,
-            _ => Self::Lasting,
+            let is_invalid = error.kind() == std::io::ErrorKind::InvalidData;
+            return if is_invalid { Self::Lasting } else { Self::Passing };
         }
+
+        let is_unavailable = SERVER_IS_UNAVAILABLE.iter().any(|state| has_state(error, state))
+            || has_state(error, RELAY_FAILURE)
+            || pooler_says(error, &POOLER_IS_WAITING);
+        if is_unavailable { Self::Passing } else { Self::Lasting }
     }
+}
+
+/// Whether a pooler has rejected the login with a message that contains one of `fragments`.
+fn pooler_says(error: &sqlx::Error, fragments: &[&str]) -> bool {
+    let message = error.to_string();
+    // The message about a rejected startup parameter quotes its name, and a name such as
+    // `statement_timeout` contains a fragment by chance.
+    has_state(error, PROTOCOL_VIOLATION)
+        && !message.contains("startup parameter")
+        && fragments.iter().any(|fragment| message.contains(fragment))
 }
 
 pub(super) fn has_state(error: &sqlx::Error, state: &str) -> bool {
@@ -81,7 +90,7 @@ pub fn describe(error: &sqlx::Error) -> String {
             "the role must exist and have LOGIN, and a line of the server's pg_hba.conf must \
              admit it from this address, with or without TLS as `sslmode` says"
         }
-        "53300" => "wait, lower DB_POOL_SIZE, or raise the server's limit",
+        TOO_MANY_CONNECTIONS => "wait, lower DB_POOL_SIZE, or raise the server's limit",
         "57P03" => "the server is starting, stopping or recovering; try again",
         "25006" => "the server is read-only; use the primary",
         _ => return format!("{message} (SQLSTATE {state})"),

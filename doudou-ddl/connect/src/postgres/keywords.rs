@@ -47,18 +47,10 @@ impl Keywords {
     /// Parses a connection string, and maps aliases to libpq's keyword names. If a keyword is
     /// repeated, its last value wins. Environment variables apply only to missing keywords.
     pub(super) fn read(text: &str, variables: Environment<'_>) -> Result<Self, Error> {
-        let mut all = BTreeMap::<String, String>::new();
+        let mut values = BTreeMap::<String, String>::new();
         let mut follows_password = false;
         for (name, value) in syntax::split(text)? {
-            let name = match &*name {
-                "ssl-mode" => "sslmode",
-                "ssl-root-cert" | "ssl-ca" => "sslrootcert",
-                "ssl-cert" => "sslcert",
-                "ssl-key" => "sslkey",
-                "statement-cache-capacity" => "statement_cache_size",
-                "timezone" => "TimeZone",
-                name => name,
-            };
+            let name = resolve_alias(&name);
             // A parameter without a value after `password` may be the rest of a password with an
             // unescaped `&`. The error therefore doesn't quote its name.
             if follows_password && value.is_empty() {
@@ -66,18 +58,21 @@ impl Keywords {
                     "a parameter has no value; in a password, `&` is written `%26`",
                 ));
             }
+            // A password before the host of a URL doesn't count, because an `&` can't split it.
             follows_password |= name == "password" && text.contains("password=");
-            all.insert(name.to_owned(), value);
+            values.insert(name.to_owned(), value);
         }
+
         for (name, variable) in VARIABLES {
             if let Some(value) = variables(variable).filter(|value| !value.is_empty()) {
-                all.entry(name.to_owned()).or_insert(value);
+                values.entry(name.to_owned()).or_insert(value);
             }
         }
-        if all.values().any(|value| value.contains('\0')) {
+
+        if values.values().any(|value| value.contains('\0')) {
             return Err(invalid("it contains a NUL character"));
         }
-        Ok(Self(all))
+        Ok(Self(values))
     }
 
     /// Removes a keyword and returns its value. Returns `None` if it is missing or empty.
@@ -93,21 +88,28 @@ impl Keywords {
         choices: &[(&str, T)],
     ) -> Result<Option<T>, Error> {
         let Some(value) = self.take(name) else { return Ok(None) };
-        let choice = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&value));
-        choice.map(|(_, choice)| Some(*choice)).ok_or_else(|| {
-            let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
-            invalid(&format!("`{name}` must be one of {}", words.join(", ")))
-        })
+        if let Some((_, choice)) =
+            choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&value))
+        {
+            return Ok(Some(*choice));
+        }
+        let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+        Err(invalid(&format!("`{name}` must be one of {}", words.join(", "))))
     }
 
+    /// Removes a keyword and parses its value as a whole number.
     pub(super) fn number<N: FromStr>(&mut self, name: &str) -> Result<Option<N>, Error> {
-        let number = self.take(name).map(|value| value.trim().parse()).transpose();
-        number.map_err(|_| invalid(&format!("`{name}` is not a whole number")))
+        let Some(value) = self.take(name) else { return Ok(None) };
+        match value.trim().parse::<N>() {
+            Ok(number) => Ok(Some(number)),
+            Err(_) => Err(invalid(&format!("`{name}` is not a whole number"))),
+        }
     }
 
+    /// Removes a keyword and splits its value at commas. A missing keyword gives an empty list.
     pub(super) fn list(&mut self, name: &str) -> Vec<String> {
-        let split = |list: String| list.split(',').map(|item| item.trim().to_owned()).collect();
-        self.take(name).map(split).unwrap_or_default()
+        let Some(list) = self.take(name) else { return Vec::new() };
+        list.split(',').map(|item| item.trim().to_owned()).collect()
     }
 
     /// Checks the keywords that no option has consumed. Fails for an unknown or unsupported one,
@@ -122,11 +124,7 @@ impl Keywords {
                 Leftover::Satisfied => {}
                 Leftover::Ignored => warnings.push(format!("ignoring the parameter `{name}`")),
                 Leftover::Refused(cure) => {
-                    let variable = VARIABLES
-                        .iter()
-                        .find(|variable| variable.0 == name && variables(variable.1).is_some());
-                    let variable =
-                        variable.map(|variable| format!(" ({})", variable.1)).unwrap_or_default();
+                    let variable = variable_note(name, variables);
                     return Err(invalid(&format!("`{name}`{variable} is not supported: {cure}")));
                 }
                 Leftover::Unknown => {
@@ -140,12 +138,38 @@ impl Keywords {
     }
 }
 
+/// Returns the name that is used here for a keyword, which other drivers may spell differently.
+fn resolve_alias(name: &str) -> &str {
+    match name {
+        "ssl-mode" => "sslmode",
+        "ssl-root-cert" | "ssl-ca" => "sslrootcert",
+        "ssl-cert" => "sslcert",
+        "ssl-key" => "sslkey",
+        "statement-cache-capacity" => "statement_cache_size",
+        "timezone" => "TimeZone",
+        name => name,
+    }
+}
+
+/// Names the variable of a keyword in brackets if it is set, because the value may come from there
+/// and not from the connection string. Otherwise returns an empty text.
+fn variable_note(name: &str, variables: Environment<'_>) -> String {
+    for (keyword, variable) in VARIABLES {
+        if keyword == name && variables(variable).is_some() {
+            return format!(" ({variable})");
+        }
+    }
+    String::new()
+}
+
 /// The action to take for a connection string keyword that no option has consumed.
 enum Leftover {
     /// The keyword is accepted silently, because every connection already behaves as its value
     /// asks.
     Satisfied,
+    /// The keyword has no effect, and causes a warning.
     Ignored,
+    /// The keyword is an error, with this suggested fix.
     Refused(&'static str),
     /// An unknown keyword is an error, because it may be a misspelled `sslmode`, and ignoring that
     /// would weaken TLS.

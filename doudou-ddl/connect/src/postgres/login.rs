@@ -25,9 +25,15 @@ impl fmt::Debug for Driver {
     }
 }
 
+/// Whether a connection to the host never leaves this machine.
 fn is_local(host: &Host) -> bool {
-    host.is_socket()
-        || host.address.map_or(network::is_loopback(&host.name), |address| address.is_loopback())
+    if host.is_socket() {
+        return true;
+    }
+    match host.address {
+        Some(address) => address.is_loopback(),
+        None => network::is_loopback(&host.name),
+    }
 }
 
 /// Connects without the TLS relay.
@@ -41,13 +47,21 @@ async fn connect(driver: PgConnectOptions, options: &Options, host: &Host) -> sq
             Box::pin(super::dial::connect(driver.clone(), options, host)).await?;
         return Ok((connection, Driver(Box::new(driver)), Some(shared_socket)));
     }
-    let mut tunnel = None;
-    if let Some(keepalives) = options.keepalives.filter(|_| options.may_tunnel && !is_local(host)) {
-        let name = host.address.map_or_else(|| host.name.clone(), |address| address.to_string());
+
+    // A tunnel serves one connection, so the returned options must not lead to it.
+    let mut for_this_connection = driver.clone();
+    if let Some(keepalives) = options.keepalives
+        && options.may_tunnel
+        && !is_local(host)
+    {
+        let name = host.address_or_name();
         let suffix = format!("/.s.PGSQL.{}", host.port);
-        tunnel = keepalives.tunnel(name.trim_matches(['[', ']']), host.port, &suffix).await?;
+        let tunnel = keepalives.tunnel(name.trim_matches(['[', ']']), host.port, &suffix).await?;
+        if let Some(tunnel) = tunnel {
+            for_this_connection = for_this_connection.socket(tunnel);
+        }
     }
-    let connection = tunnel.iter().fold(driver.clone(), PgConnectOptions::socket).connect().await?;
+    let connection = for_this_connection.connect().await?;
     Ok((connection, Driver(Box::new(driver)), None))
 }
 
@@ -59,11 +73,13 @@ pub(super) async fn log_in(
     warnings: &mut Vec<String>,
 ) -> sqlx::Result<Login> {
     let account = account(options, host)?;
-    let Some(schema) = options.schema.as_ref().filter(|_| !options.is_pooled) else {
-        return negotiate(account, options, host, warnings).await;
+    let schema = match &options.schema {
+        Some(schema) if !options.is_pooled => schema,
+        _ => return negotiate(account, options, host, warnings).await,
     };
-    let path: Vec<_> =
-        [schema].into_iter().chain(&options.later_schemas).map(|name| identifier(name)).collect();
+
+    let mut path = vec![identifier(schema)];
+    path.extend(options.later_schemas.iter().map(|name| identifier(name)));
     let with_schema = account.clone().options([("search_path", path.join(","))]);
     match negotiate(with_schema, options, host, warnings).await {
         // A pooler rejects the startup parameter `options`, so retry without the search path. The
@@ -77,12 +93,17 @@ pub(super) async fn log_in(
 
 /// Builds the sqlx options for the host, user, password and database. TLS is configured later.
 fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
-    // The options are built from a URL, because only then does sqlx read `.pgpass` and leave
-    // `options` unchanged. sqlx prepends the process's PGOPTIONS, so that value isn't passed again.
+    let password = match &options.password {
+        Some(password) => Some(password.clone()),
+        None if host.is_socket() => passfile::for_socket(options, host),
+        None => None,
+    };
+    // sqlx prepends the process's PGOPTIONS, so that value isn't passed again.
     let exported = std::env::var("PGOPTIONS").ok();
-    let startup = options.startup.as_ref().filter(|startup| Some(*startup) != exported.as_ref());
-    let stored = || host.is_socket().then(|| passfile::for_socket(options, host))?;
-    let password = options.password.clone().or_else(stored);
+    let startup = if options.startup == exported { None } else { options.startup.as_ref() };
+
+    // The options are built from a URL, because only then does sqlx read `.pgpass` and leave
+    // `options` unchanged.
     let mut url = format!("postgres://localhost:{}?", host.port);
     for (name, value) in [
         ("host", Some(&host.name)),
@@ -91,10 +112,11 @@ fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
         ("dbname", Some(&options.database)),
         ("options", startup),
     ] {
-        url.extend(
-            value.map(|value| format!("{name}={}&", utf8_percent_encode(value, NON_ALPHANUMERIC))),
-        );
+        if let Some(value) = value {
+            url += &format!("{name}={}&", utf8_percent_encode(value, NON_ALPHANUMERIC));
+        }
     }
+
     let driver = url
         .parse::<PgConnectOptions>()?
         .application_name(&options.application_name)
@@ -105,7 +127,10 @@ fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
         // Overrides the CA file that sqlx would take from PGSSLROOTCERT by itself.
         .ssl_root_cert_from_pem(Vec::new())
         .disable_statement_logging();
-    Ok(host.address.into_iter().fold(driver, PgConnectOptions::hostaddr))
+    match host.address {
+        Some(address) => Ok(driver.hostaddr(address)),
+        None => Ok(driver),
+    }
 }
 
 /// Connects with or without TLS, according to `sslmode`. Only `prefer` falls back to plain text.
@@ -116,13 +141,15 @@ async fn negotiate(
     warnings: &mut Vec<String>,
 ) -> sqlx::Result<Login> {
     let tls = &options.tls;
-    let identity = tls.certificate.clone().zip(tls.key.clone());
-    if let Some((certificate, key)) = &identity {
+    if let (Some(certificate), Some(key)) = (&tls.certificate, &tls.key) {
         driver = driver.ssl_client_cert(certificate).ssl_client_key(key);
     }
+
     let mode = match tls.mode {
         // As in libpq, TLS is never used over a Unix socket.
         _ if host.is_socket() => PgSslMode::Disable,
+        // sqlx would trust the system's CAs besides the CA file. A shared socket runs TLS itself,
+        // and any other connection needs the relay.
         _ if tls.ca.is_some() && options.wants_shared_socket => PgSslMode::VerifyFull,
         _ if tls.ca.is_some() => {
             let driver = relay::route(driver, relay::route_to(options, host))?;
@@ -144,22 +171,26 @@ async fn prefer_tls(
     host: &Host,
     warnings: &mut Vec<String>,
 ) -> sqlx::Result<Login> {
+    // `Require` keeps sqlx from falling back silently. A local host needs no warning.
     let is_local = is_local(host);
     let mode = if is_local { PgSslMode::Prefer } else { PgSslMode::Require };
     let is_refused = |error: &sqlx::Error| error::has_state(error, error::NOT_AUTHORIZED);
-    let first = match connect(driver.clone().ssl_mode(mode), options, host).await {
+    let tls_error = match connect(driver.clone().ssl_mode(mode), options, host).await {
         Err(error) if network::is_failed_handshake(&error) || is_refused(&error) => error,
         result => return result,
     };
+
     let connection = match connect(driver.ssl_mode(PgSslMode::Disable), options, host).await {
-        Err(second) if is_refused(&first) && is_refused(&second) => return Err(first),
-        result => result?,
+        Ok(connection) => connection,
+        // If the server refuses both, the error of the preferred attempt is reported.
+        Err(error) if is_refused(&tls_error) && is_refused(&error) => return Err(tls_error),
+        Err(error) => return Err(error),
     };
     if !is_local {
         warnings.push(format!(
             "the connection to the database is not encrypted: {}; `sslmode=require` in the URL \
              refuses this, and `sslmode=disable` accepts it",
-            network::describe(&first)
+            network::describe(&tls_error)
         ));
     }
     Ok(connection)

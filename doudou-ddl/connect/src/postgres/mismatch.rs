@@ -33,7 +33,8 @@ const TIME_COLUMNS: &str = "\
     AND relkind IN ('r', 'p') AND NOT relispartition AND pg_table_is_visible(attrelid) \
     ORDER BY NOT atthasdef, relname, attnum";
 
-/// Returns a warning if they contradict the zone, unless it is confirmed. A failed query is no sign.
+/// Returns a warning if the sessions of other programs or the newest rows contradict the zone,
+/// unless the zone is confirmed. A failed query doesn't count as a contradiction.
 pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> Option<String> {
     let zone = &match &options.time_zone {
         None => Zone::UTC,
@@ -48,13 +49,15 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
     if options.declaration.confirms(zone) {
         return None;
     }
+
     let mut mismatch = Mismatch::new(zone, &options.declaration);
-    let (usual, basis) = match text(connection, SET_ZONE.to_owned()).await {
-        None => (text(connection, LOG_ZONE.to_owned()).await, GUESSED),
-        set => (set, ""),
+    let (usual, caveat) = match query_text(connection, SET_ZONE.to_owned()).await {
+        Some(configured) => (Some(configured), ""),
+        None => (query_text(connection, LOG_ZONE.to_owned()).await, GUESSED),
     };
-    if let Some(usual) =
-        usual.filter(|name| rules(name).is_none_or(|usual_zone| !usual_zone.agrees_with(zone)))
+    // A zone whose rules are unknown counts as another one.
+    if let Some(usual) = usual
+        && rules(&usual).is_none_or(|usual_zone| !usual_zone.agrees_with(zone))
     {
         let follow = format!(
             "If other programs store that time, write `TimeZone={usual}` in the URL{}.",
@@ -62,25 +65,34 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
         );
         let own = options.time_zone.as_deref().unwrap_or("UTC");
         let keep = format!("If they store {own}, give the database that `TimeZone`.");
-        mismatch.add(format!("other sessions get the time zone {usual}{basis}"), [follow, keep]);
+        mismatch.add(format!("other sessions get the time zone {usual}{caveat}"), [follow, keep]);
     }
+
     mismatch.add_rows(newest_times(connection).await.unwrap_or_default());
     if mismatch.is_empty() {
         return None;
     }
+
     let rows = connection.fetch_all(TIME_COLUMNS).await.unwrap_or_default();
-    let columns: Vec<_> = rows.iter().filter_map(|row| row.try_get(0).ok()).collect();
+    let columns: Vec<String> = rows.iter().filter_map(|row| row.try_get(0).ok()).collect();
     // Most databases have only `timestamptz`, which is the same in every zone.
-    (options.time_zone.is_none() || !columns.is_empty()).then(|| mismatch.text(&columns))
+    if options.time_zone.is_some() && columns.is_empty() {
+        return None;
+    }
+    Some(mismatch.text(&columns))
 }
 
-async fn text(connection: &mut PgConnection, sql: String) -> Option<String> {
+/// Returns the first value of a query, or `None` if it fails, has no row, or gives `NULL`.
+async fn query_text(connection: &mut PgConnection, sql: String) -> Option<String> {
     connection.fetch_all(AssertSqlSafe(sql)).await.ok()?.first()?.try_get(0).ok()?
 }
 
-/// Reads the last row of each of up to 32 tables. Returns its time in minutes from now in UTC.
+/// Reads the last row of each of up to 32 tables. Returns the name of its column that records a
+/// write, and that column's time in minutes from now in UTC.
 async fn newest_times(connection: &mut PgConnection) -> Option<Vec<(String, i64)>> {
-    let newest = format!(
+    // The server writes the query itself: one `SELECT` for each table that has such a column, and
+    // one integer as its primary key, by which the last row is cheap to find.
+    let generator = format!(
         "SELECT string_agg(format('(SELECT %L, (extract(epoch FROM %I - timezone(''UTC'', now())) / 60)::int8 \
          FROM %s ORDER BY %I DESC LIMIT 1)', concat(source, '.', stamp), stamp, source, id), ' UNION ALL ') \
          FROM (SELECT conrelid::regclass AS source, k.attname AS id, min(a.attname::text) AS stamp \
@@ -92,8 +104,19 @@ async fn newest_times(connection: &mut PgConnection) -> Option<Vec<(String, i64)
          AND pg_table_is_visible(conrelid) AND has_table_privilege(conrelid, 'SELECT') \
          GROUP BY 1, 2 LIMIT 32) AS tables"
     );
+    let query = query_text(connection, generator).await?;
+
     // A table that is being changed must not delay the start.
-    let sql = format!("SET LOCAL lock_timeout = 200; {}", text(connection, newest).await?);
+    let sql = format!("SET LOCAL lock_timeout = 200; {query}");
     let rows = connection.fetch_all(AssertSqlSafe(sql)).await.ok()?;
-    Some(rows.iter().filter_map(|row| Some((row.try_get(0).ok()?, row.try_get(1).ok()?))).collect())
+
+    let mut times = Vec::new();
+    for row in &rows {
+        if let Ok(column) = row.try_get::<String, _>(0)
+            && let Ok(minutes) = row.try_get::<i64, _>(1)
+        {
+            times.push((column, minutes));
+        }
+    }
+    Some(times)
 }

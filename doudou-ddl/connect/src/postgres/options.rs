@@ -81,6 +81,14 @@ impl Host {
     pub(super) fn is_socket(&self) -> bool {
         self.name.starts_with('/')
     }
+
+    /// Returns the IP address of `hostaddr` if there is one, and otherwise the name to resolve.
+    pub(super) fn address_or_name(&self) -> String {
+        match self.address {
+            Some(address) => address.to_string(),
+            None => self.name.clone(),
+        }
+    }
 }
 
 impl fmt::Display for Host {
@@ -104,6 +112,16 @@ pub(super) enum Wanted {
     PreferStandby,
 }
 
+/// The values of `target_session_attrs`.
+const WANTED: [(&str, Wanted); 6] = [
+    ("any", Wanted::Any),
+    ("read-write", Wanted::ReadWrite),
+    ("read-only", Wanted::ReadOnly),
+    ("primary", Wanted::Primary),
+    ("standby", Wanted::Standby),
+    ("prefer-standby", Wanted::PreferStandby),
+];
+
 impl Options {
     /// Parses a URL or libpq's `keyword=value` form. Missing keywords come from the `PG*`
     /// variables.
@@ -116,88 +134,56 @@ impl Options {
     /// is not supported.
     pub fn parse(text: &str, variables: Environment<'_>) -> Result<(Self, Vec<String>), Error> {
         // `PGTZ` is often a person's preference for psql, so the project's own setting wins.
-        let own_zone = variables("DB_TIME_ZONE").filter(|zone| !zone.is_empty());
-        let variables =
-            &|name: &str| variables(name).filter(|_| name != "PGTZ" || own_zone.is_none());
+        let has_own_zone = variables("DB_TIME_ZONE").is_some_and(|zone| !zone.is_empty());
+        let variables = &|name: &str| {
+            let value = variables(name);
+            if has_own_zone && name == "PGTZ" { None } else { value }
+        };
         let mut keywords = Keywords::read(text, variables)?;
-        let personal_zone = variables("PGTZ")
-            .filter(|zone| !zone.is_empty() && !text.to_lowercase().contains("timezone"));
-        let variable = personal_zone
-            .as_ref()
-            .map(|_| ZoneVariable { origin: "PGTZ".to_owned(), is_local: false });
-        let personal_zone = personal_zone.filter(|zone| zone != "UTC");
-        let mut warnings: Vec<_> = personal_zone.map(|zone| {
-            format!("PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or replace that")
-        }).into_iter().collect();
+        let mut warnings = Vec::new();
+
+        let zone_variable = pgtz_declaration(text, variables, &mut warnings);
+        let startup = keywords.take("options");
+        let time_zone = read_time_zone(&mut keywords, startup.as_deref(), &mut warnings);
+        let mut declaration = Declaration { variable: zone_variable, ..Declaration::default() };
+        if time_zone.is_some() && declaration.variable.is_none() {
+            declaration.parameters.push("TimeZone".to_owned());
+        }
+
         let defaults = sqlx::postgres::PgConnectOptions::new_without_pgpass();
         let user = keywords.take("user").unwrap_or_else(|| defaults.get_username().to_owned());
-        let wanted = [
-            ("any", Wanted::Any),
-            ("read-write", Wanted::ReadWrite),
-            ("read-only", Wanted::ReadOnly),
-            ("primary", Wanted::Primary),
-            ("standby", Wanted::Standby),
-            ("prefer-standby", Wanted::PreferStandby),
-        ];
-        let timeout = keywords.number::<u32>("connect_timeout")?.unwrap_or(10);
-        let mut schemas = keywords.list("currentSchema").into_iter();
-        let startup = keywords.take("options");
-        let mut time_zone = keywords.take("TimeZone");
-        for (name, value) in syntax::settings(startup.as_deref().unwrap_or_default()) {
-            match &*name.to_ascii_lowercase() {
-                "timezone" => time_zone = Some(value),
-                "datestyle" | "client_encoding" => {
-                    warnings.push(format!("ignoring `{name}` in `options`: the driver sets it"));
-                }
-                _ => {}
-            }
-        }
-        let keepalives = [
-            keywords.number("keepalives_idle")?,
-            keywords.number("keepalives_interval")?,
-            keywords.number("keepalives_count")?,
-        ];
-        let hosts = hosts(&mut keywords)?;
+
+        // JDBC's `currentSchema` is a whole search path. `schema` goes before it.
+        let mut search_path = keywords.list("currentSchema").into_iter();
+        let schema = keywords.take("schema").or_else(|| search_path.next());
+
+        let connect_timeout = read_connect_timeout(&mut keywords)?;
+        let keepalives = read_keepalives(&mut keywords)?;
+        let hosts = read_hosts(&mut keywords)?;
         let options = Self {
             database: keywords.take("dbname").unwrap_or_else(|| user.clone()),
             user,
             password: keywords.take("password"),
-            schema: keywords.take("schema").or_else(|| schemas.next()),
-            later_schemas: schemas.collect(),
-            declaration: Declaration {
-                parameters: (time_zone.is_some() && variable.is_none())
-                    .then(|| "TimeZone".to_owned())
-                    .into_iter()
-                    .collect(),
-                variable,
-                ..Declaration::default()
-            },
+            schema,
+            later_schemas: search_path.collect(),
+            declaration,
             time_zone,
-            keepalives: (keywords.take("keepalives").as_deref() != Some("0"))
-                .then_some(Keepalives(keepalives)),
+            keepalives,
             may_tunnel: true,
             wants_shared_socket: false,
-            // As in libpq, `connect_timeout=0` means no time limit.
-            connect_timeout: Duration::from_secs(
-                if timeout == 0 { u32::MAX } else { timeout }.into(),
-            ),
+            connect_timeout,
             statement_cache_capacity: keywords.number("statement_cache_size")?.unwrap_or(100),
             prefers_primary: hosts.len() == 1,
             hosts,
-            wanted: keywords.choose("target_session_attrs", &wanted)?.unwrap_or(Wanted::Any),
+            wanted: keywords.choose("target_session_attrs", &WANTED)?.unwrap_or(Wanted::Any),
             tls: Tls::read(&mut keywords, variables, &mut warnings)?,
             startup,
-            application_name: [
-                keywords.take("application_name"),
-                keywords.take("fallback_application_name"),
-            ]
-            .into_iter()
-            .flatten()
-            .next()
-            .unwrap_or_else(|| "doudou".to_owned()),
-            is_pooled: keywords.choose("pgbouncer", &[("true", true), ("false", false)])?
-                == Some(true),
+            application_name: read_application_name(&mut keywords),
+            is_pooled: keywords
+                .choose("pgbouncer", &[("true", true), ("false", false)])?
+                .unwrap_or(false),
         };
+
         keywords.finish(variables, &mut warnings)?;
         Ok((options, warnings))
     }
@@ -222,26 +208,120 @@ impl Options {
     }
 }
 
-fn hosts(keywords: &mut Keywords) -> Result<Vec<Host>, Error> {
-    let [names, addresses, ports] = ["host", "hostaddr", "port"].map(|name| keywords.list(name));
+/// Returns `PGTZ` as the source of the zone, if it is set and the connection string names no zone.
+/// Adds a warning unless it is UTC, because it may not be meant for the stored times.
+fn pgtz_declaration(
+    text: &str,
+    variables: Environment<'_>,
+    warnings: &mut Vec<String>,
+) -> Option<ZoneVariable> {
+    let zone = variables("PGTZ")?;
+    if zone.is_empty() || text.to_lowercase().contains("timezone") {
+        return None;
+    }
+    if zone != "UTC" {
+        warnings.push(format!(
+            "PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or \
+             replace that"
+        ));
+    }
+    Some(ZoneVariable { origin: "PGTZ".to_owned(), is_local: false })
+}
+
+/// Returns the `TimeZone` among the settings in `startup`, or else that of the keyword. Also adds a
+/// warning for each setting in `startup` that the driver overrides.
+fn read_time_zone(
+    keywords: &mut Keywords,
+    startup: Option<&str>,
+    warnings: &mut Vec<String>,
+) -> Option<String> {
+    let mut time_zone = keywords.take("TimeZone");
+    for (name, value) in syntax::settings(startup.unwrap_or_default()) {
+        match &*name.to_ascii_lowercase() {
+            "timezone" => time_zone = Some(value),
+            "datestyle" | "client_encoding" => {
+                warnings.push(format!("ignoring `{name}` in `options`: the driver sets it"));
+            }
+            _ => {}
+        }
+    }
+    time_zone
+}
+
+fn read_connect_timeout(keywords: &mut Keywords) -> Result<Duration, Error> {
+    let seconds = match keywords.number::<u32>("connect_timeout")? {
+        None => 10,
+        // As in libpq, `connect_timeout=0` means no time limit.
+        Some(0) => u32::MAX,
+        Some(seconds) => seconds,
+    };
+    Ok(Duration::from_secs(seconds.into()))
+}
+
+/// Returns `None` for `keepalives=0`. The other keywords are consumed and checked even then.
+fn read_keepalives(keywords: &mut Keywords) -> Result<Option<Keepalives>, Error> {
+    let keepalives = Keepalives {
+        idle: keywords.number("keepalives_idle")?,
+        interval: keywords.number("keepalives_interval")?,
+        count: keywords.number("keepalives_count")?,
+    };
+    let is_off = keywords.take("keepalives").as_deref() == Some("0");
+    Ok(if is_off { None } else { Some(keepalives) })
+}
+
+fn read_application_name(keywords: &mut Keywords) -> String {
+    // Both are consumed, because a keyword that is left over would be refused as unknown.
+    let name = keywords.take("application_name");
+    let fallback = keywords.take("fallback_application_name");
+    name.or(fallback).unwrap_or_else(|| "doudou".to_owned())
+}
+
+/// Combines the lists `host`, `hostaddr` and `port`. Each is missing or has an entry for every
+/// server, except that a single port applies to all servers.
+fn read_hosts(keywords: &mut Keywords) -> Result<Vec<Host>, Error> {
+    let names = keywords.list("host");
+    let addresses = keywords.list("hostaddr");
+    let ports = keywords.list("port");
+
     let count = names.len().max(addresses.len()).max(1);
     let fits = |list: &[String]| list.is_empty() || list.len() == count;
     if !fits(&names) || !fits(&addresses) || (!fits(&ports) && ports.len() != 1) {
         return Err(invalid("`host`, `hostaddr` and `port` list different numbers of servers"));
     }
-    let host = |index: usize| {
-        let item = |list: &[String]| {
-            list.get(index.min(list.len().max(1) - 1)).filter(|item| !item.is_empty()).cloned()
-        };
+
+    (0..count)
+        .map(|at| parse_host(entry(&names, at), entry(&addresses, at), entry(&ports, at)))
+        .collect()
+}
+
+/// Returns a list's entry for the server at index `at`, unless it is empty. The last entry also
+/// applies to all later servers.
+fn entry(list: &[String], at: usize) -> Option<&str> {
+    let value = list.get(at).or(list.last())?;
+    if value.is_empty() { None } else { Some(value.as_str()) }
+}
+
+fn parse_host(
+    name: Option<&str>,
+    address: Option<&str>,
+    port: Option<&str>,
+) -> Result<Host, Error> {
+    let port = match port {
         // The error doesn't quote the invalid port, which may be part of an unescaped password.
-        let port = item(&ports).map_or(Ok(PORT), |port| port.parse());
-        let port = port.map_err(|_| invalid(&format!("the port is not a number; {ESCAPING}")))?;
-        let address = item(&addresses).map(|address| address.parse()).transpose();
-        let address = address.map_err(|_| invalid("`hostaddr` is not an IP address"))?;
-        let name = item(&names).or(item(&addresses)).unwrap_or_else(|| default_host(port));
-        Ok(Host { name, port, address })
+        Some(port) => port
+            .parse::<u16>()
+            .map_err(|_| invalid(&format!("the port is not a number; {ESCAPING}")))?,
+        None => PORT,
     };
-    (0..count).map(host).collect()
+    let ip = address
+        .map(str::parse::<IpAddr>)
+        .transpose()
+        .map_err(|_| invalid("`hostaddr` is not an IP address"))?;
+    let name = match name.or(address) {
+        Some(name) => name.to_owned(),
+        None => default_host(port),
+    };
+    Ok(Host { name, port, address: ip })
 }
 
 /// Returns the default host: the first standard directory that has a Unix socket for `port`, or

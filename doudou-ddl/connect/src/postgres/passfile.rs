@@ -8,22 +8,34 @@ use super::options::{Host, Options};
 /// Returns the password of the first `.pgpass` line that matches the socket's directory, the port,
 /// the database and the user.
 pub(super) fn for_socket(options: &Options, host: &Host) -> Option<String> {
-    let named = std::env::var_os("PGPASSFILE").map(PathBuf::from);
-    let file = named.or_else(|| Some(std::env::home_dir()?.join(".pgpass")))?;
+    let file = match std::env::var_os("PGPASSFILE") {
+        Some(path) => PathBuf::from(path),
+        None => std::env::home_dir()?.join(".pgpass"),
+    };
+
     // Like libpq, ignore a password file that the group or others can access. sqlx logs the
     // warning.
     #[cfg(unix)]
     if std::os::unix::fs::MetadataExt::mode(&file.metadata().ok()?) & 0o77 != 0 {
         return None;
     }
-    let wanted = [&host.port.to_string(), &options.database, &options.user];
-    std::fs::read_to_string(file).ok()?.lines().find_map(|line| {
-        let [folder, port, database, user, password, ..] = &fields(line)[..] else { return None };
-        let mut pairs = [port, database, user].into_iter().zip(wanted);
-        let applies =
-            *folder == host.name && pairs.all(|(field, own)| field == "*" || field == own);
-        applies.then(|| password.clone())
-    })
+
+    let own_port = host.port.to_string();
+    let allows = |field: &str, value: &str| field == "*" || field == value;
+    let text = std::fs::read_to_string(file).ok()?;
+    for line in text.lines() {
+        let line_fields = fields(line);
+        let [folder, port, database, user, password, ..] = &line_fields[..] else { continue };
+        // A line with `*` as its host is left to sqlx.
+        if *folder == host.name
+            && allows(port, &own_port)
+            && allows(database, &options.database)
+            && allows(user, &options.user)
+        {
+            return Some(password.clone());
+        }
+    }
+    None
 }
 
 /// Splits a line at each `:` that no backslash escapes.

@@ -17,6 +17,7 @@ use super::options::{Host, Options};
 use super::tls::Mode;
 use crate::relay::{self, Handshake, Relay, Route, Stream, TOKEN_LENGTH};
 
+/// The message that asks a server for TLS: its length, and the code 80877103.
 pub(super) const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// Maximum size in bytes of a `StartupMessage` that the server accepts.
 const LONGEST: u32 = 10_000;
@@ -48,15 +49,19 @@ struct Startup;
 
 impl Handshake for Startup {
     async fn run(client: &mut TcpStream, relay: &Relay) -> Option<Box<dyn Stream>> {
-        let result = tokio::time::timeout(relay.route.timeout, start(client, relay)).await;
-        let cause =
-            match result.unwrap_or_else(|_| Err(io::Error::from(ErrorKind::TimedOut).into())) {
-                Ok(server) => return Some(server),
-                Err(cause) => error::describe(&cause),
-            };
+        let error = match tokio::time::timeout(relay.route.timeout, start(client, relay)).await {
+            Ok(Ok(server)) => return Some(server),
+            Ok(Err(error)) => error,
+            Err(_elapsed) => sqlx::Error::Io(io::Error::from(ErrorKind::TimedOut)),
+        };
+
+        // sqlx learns the cause from an `ErrorResponse`, as if the server had sent it. Its fields
+        // are the severity, the SQLSTATE and the message.
+        let cause = error::describe(&error);
         let fields = format!("SFATAL\0C{RELAY_FAILURE}\0M{cause}\0\0");
         let message = [b"E", &framed(fields.as_bytes())[..]].concat();
-        client.write_all(&message).await.ok().and(None)
+        let _ = client.write_all(&message).await;
+        None
     }
 }
 
@@ -66,11 +71,15 @@ pub(super) async fn read_startup(client: &mut impl Stream) -> io::Result<(Vec<u8
     let length = client.read_u32().await?.clamp(8, LONGEST);
     let mut startup = vec![0; length as usize - 4];
     client.read_exact(&mut startup).await?;
-    let token = token_position(&startup).unwrap_or(startup.len());
-    let token = startup.drain(token..startup.len().min(token + TOKEN_LENGTH)).collect();
+
+    // A message without `application_name` gives an empty token, which is refused later.
+    let token_start = token_position(&startup).unwrap_or(startup.len());
+    let token_end = startup.len().min(token_start + TOKEN_LENGTH);
+    let token = startup.drain(token_start..token_end).collect();
     Ok((framed(&startup), token))
 }
 
+/// Checks the client's token, connects to the server with TLS, and forwards the `StartupMessage`.
 async fn start(client: &mut TcpStream, relay: &Relay) -> sqlx::Result<Box<dyn Stream>> {
     let (startup, token) = read_startup(client).await?;
     relay.admit(&token)?;

@@ -54,6 +54,7 @@ pub async fn verify_driver() -> Result<(), String> {
     Ok(step(session.close()).await.ok_or("it sends unexpected messages")?)
 }
 
+/// Runs one check. Returns `None` if it fails or times out.
 async fn step<T>(check: impl Future<Output = Option<T>>) -> Option<T> {
     tokio::time::timeout(STEP_TIMEOUT, Box::pin(check)).await.ok()?
 }
@@ -76,6 +77,9 @@ impl Session {
         let host = Host { name: "localhost".to_owned(), address: None, port: 5432 };
         let options = PgConnectOptions::new_without_pgpass().host(&host.name).port(host.port);
         let options = options.disable_statement_logging();
+
+        // The server's answers are written in advance, and sqlx's `StartupMessage` is discarded
+        // afterwards.
         server.write_all(&[AUTHENTICATION_OK, READY_FOR_QUERY].concat()).await?;
         let (driver, shared_socket) = dial::log_in(options, Box::new(socket), &host).await?;
         skip_body(&mut server).await?;
@@ -88,7 +92,9 @@ impl Session {
         for _ in 0..2 {
             let replayed =
                 self.shared_socket.replay(&mut self.driver, &error_response(), b'E').await;
-            replayed.err().filter(|failure| error::has_state(failure, SQL_STATE))?;
+            if !error::has_state(&replayed.err()?, SQL_STATE) {
+                return None;
+            }
         }
         self.shared_socket.replay(&mut self.driver, &[], b'T').await.ok()
     }
@@ -96,22 +102,20 @@ impl Session {
     /// Checks that after a failed query, sqlx's `ping` reads the query's `ReadyForQuery` and then its
     /// own response. Otherwise the pipeline would mistake that response for its own.
     async fn drain(&mut self) -> Option<()> {
-        let fail = async {
-            self.server.read_u8().await.ok().filter(|kind| *kind == b'Q')?;
-            skip_body(&mut self.server).await.ok()?;
-            self.server.write_all(&error_response()).await.ok()
-        };
+        // The server answers the `Query` with an error, and holds its `ReadyForQuery` back.
+        let failure = error_response();
+        let fail = answer(&mut self.server, b'Q', &failure);
         let (result, sent) = tokio::join!(self.driver.execute("SELECT"), fail);
-        sent.and(result.err())?;
-        // The ping gets an error, which sqlx sees only if it reads past the first message.
-        let responses = [READY_FOR_QUERY, &*error_response(), READY_FOR_QUERY].concat();
-        let respond = async {
-            self.server.read_u8().await.ok().filter(|kind| *kind == b'S')?;
-            skip_body(&mut self.server).await.ok()?;
-            self.server.write_all(&responses).await.ok()
-        };
+        if sent.is_none() || result.is_ok() {
+            return None;
+        }
+
+        // The ping's `Sync` gets an error, which sqlx sees only if it reads past the first message.
+        let responses = [READY_FOR_QUERY, &*failure, READY_FOR_QUERY].concat();
+        let respond = answer(&mut self.server, b'S', &responses);
         let (result, sent) = tokio::join!(self.shared_socket.drain(&mut self.driver), respond);
-        error::has_state(&sent.and(result.err())?, SQL_STATE).then_some(())
+        sent?;
+        error::has_state(&result.err()?, SQL_STATE).then_some(())
     }
 
     /// Checks that an idle sqlx sends nothing: the next message that the server gets must be the
@@ -121,6 +125,16 @@ impl Session {
         self.driver.close().await.ok()?;
         (self.server.read_u8().await.ok()? == b'X').then_some(())
     }
+}
+
+/// Plays the server for one message: reads it, and sends `response`. Returns `None` if the message's
+/// type isn't `expected_type`.
+async fn answer(server: &mut DuplexStream, expected_type: u8, response: &[u8]) -> Option<()> {
+    if server.read_u8().await.ok()? != expected_type {
+        return None;
+    }
+    skip_body(server).await.ok()?;
+    server.write_all(response).await.ok()
 }
 
 /// Reads and discards the length and the body of a message that sqlx has sent.

@@ -2,7 +2,7 @@
 //! role, and any connection pooler.
 
 use doudou_model::postgres::names::{identifier, string};
-use sqlx::postgres::PgConnection;
+use sqlx::postgres::{PgConnection, PgRow};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
 use super::error::Retryability;
@@ -28,6 +28,32 @@ const PROBE: &str = "\
     FROM pg_catalog.pg_settings
     WHERE source = 'client'
       AND name IN ('application_name', 'client_encoding', 'DateStyle', 'TimeZone')";
+
+/// The row of [`PROBE`].
+struct Probe {
+    /// The version as in `server_version_num`.
+    version: u32,
+    /// The version as the server shows it to people.
+    version_name: String,
+    is_standby: bool,
+    is_read_only: bool,
+    /// The first schema of the search path that exists and that the role may use.
+    current_schema: Option<String>,
+    is_pooled: bool,
+}
+
+impl Probe {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            version: row.try_get::<i32, _>(0)?.unsigned_abs(),
+            version_name: row.try_get(1)?,
+            is_standby: row.try_get(2)?,
+            is_read_only: row.try_get(3)?,
+            current_schema: row.try_get(4)?,
+            is_pooled: row.try_get(5)?,
+        })
+    }
+}
 
 /// An open connection.
 #[derive(Debug)]
@@ -72,8 +98,10 @@ pub struct Opened {
 pub async fn open(options: &Options) -> Result<Opened, Error> {
     let tls = &options.tls;
     network::check_tls_files(tls.ca.as_deref(), tls.certificate.as_deref(), tls.key.as_deref())?;
-    let failed = |(message, _)| Error::Connect { to: options.to_string(), message };
-    let mut opened = attempt(options).await.map_err(failed)?;
+
+    let mut opened = attempt(options)
+        .await
+        .map_err(|(message, _)| Error::Connect { to: options.to_string(), message })?;
     opened.is_balanced = !opened.is_pooled
         && Box::pin(balancer::spreads_reads(&mut opened.connection, &opened.server.hosts[0])).await;
     Ok(opened)
@@ -84,17 +112,26 @@ pub async fn open(options: &Options) -> Result<Opened, Error> {
 /// # Errors
 /// Fails with the cause for each host, and the most hopeful [`Retryability`] among the hosts.
 pub async fn attempt(options: &Options) -> Result<Opened, (String, Retryability)> {
-    let candidate = |host: &Host| Candidate { options: options.clone(), host: host.clone() };
-    let hosts: Vec<_> = options.hosts.iter().map(candidate).collect();
-    let (opened, rank) = Box::pin(topology::choose(&hosts)).await.map_err(|failures| {
-        let best = failures.iter().map(|(_, (_, retryability))| *retryability).max();
-        let causes =
-            failures.into_iter().map(|(candidate, (cause, _))| (candidate.host.to_string(), cause));
-        (topology::list_causes(&causes.collect::<Vec<_>>()), best.unwrap_or(Retryability::Lasting))
-    })?;
-    Ok(Opened { rank, ..opened })
+    let candidates: Vec<_> = options
+        .hosts
+        .iter()
+        .map(|host| Candidate { options: options.clone(), host: host.clone() })
+        .collect();
+    let failures = match Box::pin(topology::choose(&candidates)).await {
+        Ok((opened, rank)) => return Ok(Opened { rank, ..opened }),
+        Err(failures) => failures,
+    };
+
+    let mut causes = Vec::new();
+    let mut most_hopeful = Retryability::Lasting;
+    for (candidate, (cause, retryability)) in failures {
+        causes.push((candidate.host.to_string(), cause));
+        most_hopeful = most_hopeful.max(retryability);
+    }
+    Err((topology::list_causes(&causes), most_hopeful))
 }
 
+/// One of the hosts in the options.
 #[derive(Clone)]
 struct Candidate {
     options: Options,
@@ -117,8 +154,8 @@ impl topology::Host for Candidate {
             Ok(rank) => Ok((opened, rank)),
             Err(role) => {
                 Self::close(opened).await;
-                Err(self
-                    .unfit(&format!("the server is {role}, which `target_session_attrs` excludes")))
+                let cause = format!("the server is {role}, which `target_session_attrs` excludes");
+                Err(self.unfit(&cause))
             }
         }
     }
@@ -160,73 +197,83 @@ pub async fn rank(connection: &mut PgConnection, options: &Options) -> Option<Ra
     judge(options, row.try_get(0).ok()?, row.try_get(1).ok()?).ok()
 }
 
+/// Logs in to one host, and checks that its session can serve the options. The caller judges the
+/// server's role.
 async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Retryability)> {
     let failed = |error| (error::of_login(&error, options), Retryability::of(&error));
     let lasting = |cause| (cause, Retryability::Lasting);
     let mut warnings = Vec::new();
     let (mut connection, driver, shared_socket) =
         login::log_in(options, host, &mut warnings).await.map_err(failed)?;
+
     // A query without arguments is sent as a single `Query` message, so a pooler can't split it
     // over two sessions.
     let row = connection.fetch_one(PROBE).await.map_err(failed)?;
-    let read = || {
-        let get = |index| row.try_get::<bool, _>(index);
-        Ok((row.try_get(0)?, row.try_get(1)?, get(2)?, get(3)?, row.try_get(4)?, get(5)?))
-    };
-    let (version, name, is_standby, is_read_only, schema, is_pooled): (
-        i32,
-        String,
-        _,
-        _,
-        Option<String>,
-        _,
-    ) = read().map_err(failed)?;
-    let version = version.unsigned_abs();
-    if version < OLDEST {
+    let probe = Probe::from_row(&row).map_err(failed)?;
+    if probe.version < OLDEST {
+        let name = &probe.version_name;
         return Err(lasting(format!("PostgreSQL {name} is too old; use version 14 or later")));
     }
-    let is_pooled = is_pooled || options.is_pooled;
-    if let Some(wanted) = options.schema.as_ref().filter(|wanted| Some(*wanted) != schema.as_ref())
-    {
-        let wanted = identifier(wanted);
-        let user = identifier(&options.user);
-        return Err(lasting(if is_pooled {
-            error::set_on_role(options, "search_path", &wanted)
-        } else {
-            format!(
-                "there is no schema {wanted}, or the role lacks USAGE on it; create it: \
-                 CREATE SCHEMA {wanted} AUTHORIZATION {user}"
-            )
-        }));
-    }
+
+    let is_pooled = probe.is_pooled || options.is_pooled;
+    check_schema(options, probe.current_schema.as_deref(), is_pooled).map_err(lasting)?;
+    // Behind a pooler, the server's socket leads to the pooler, so its keepalives are left alone.
     if is_pooled {
         check_settings(&mut connection, options).await.map_err(lasting)?;
     } else if let Some(keepalives) = options.keepalives {
         keep_alive(&mut connection, keepalives).await.map_err(failed)?;
     }
+
     let server =
         Options { hosts: vec![host.clone()], wanted: Wanted::Any, is_pooled, ..options.clone() };
     Ok(Opened {
         connection,
         shared_socket,
-        version,
+        version: probe.version,
         is_pooled,
-        is_read_only,
+        is_read_only: probe.is_read_only,
         warnings,
         server,
         driver,
         rank: 0,
         is_balanced: false,
-        is_standby,
+        is_standby: probe.is_standby,
     })
+}
+
+/// Fails unless the schema of the options is the session's current one. The server silently skips
+/// a schema of the search path that is missing or that the role may not use.
+fn check_schema(options: &Options, current: Option<&str>, is_pooled: bool) -> Result<(), String> {
+    let Some(wanted) = options.schema.as_deref() else { return Ok(()) };
+    if current == Some(wanted) {
+        return Ok(());
+    }
+
+    let wanted = identifier(wanted);
+    if is_pooled {
+        return Err(error::set_on_role(options, "search_path", &wanted));
+    }
+    let user = identifier(&options.user);
+    Err(format!(
+        "there is no schema {wanted}, or the role lacks USAGE on it; create it: \
+         CREATE SCHEMA {wanted} AUTHORIZATION {user}"
+    ))
 }
 
 /// Configures the server's TCP keepalives for this session. A value that the connection string
 /// omits gets our default, unless the server's configuration sets it.
 async fn keep_alive(connection: &mut PgConnection, values: Keepalives) -> sqlx::Result<()> {
-    let [usual_idle, usual_interval, usual_count] = Keepalives::USUAL;
-    let [idle, interval, count] =
-        values.0.map(|value| value.map_or("NULL".to_owned(), |number| format!("'{number}'")));
+    let literal = |value: Option<u32>| match value {
+        Some(number) => format!("'{number}'"),
+        None => "NULL".to_owned(),
+    };
+    let idle = literal(values.idle);
+    let interval = literal(values.interval);
+    let count = literal(values.count);
+    let usual_idle = Keepalives::USUAL_IDLE;
+    let usual_interval = Keepalives::USUAL_INTERVAL;
+    let usual_count = Keepalives::USUAL_COUNT;
+
     let sql = format!(
         "SELECT set_config(name, coalesce(asked, usual), false) FROM pg_catalog.pg_settings \
          JOIN (VALUES ('tcp_keepalives_idle', {idle}, '{usual_idle}'), \
@@ -246,6 +293,7 @@ async fn check_settings(connection: &mut PgConnection, options: &Options) -> Res
         if name.eq_ignore_ascii_case("TimeZone") {
             continue;
         }
+
         // `set_config` returns the value in the server's canonical spelling, which makes it
         // comparable. The change lasts only for this statement.
         let sql = format!(
@@ -254,10 +302,11 @@ async fn check_settings(connection: &mut PgConnection, options: &Options) -> Res
             string(&value)
         );
         let row = connection.fetch_one(AssertSqlSafe(sql)).await;
-        if !row
+        let is_in_effect = row
             .and_then(|row| row.try_get::<bool, _>(0))
-            .map_err(|failure| error::describe(&failure))?
-        {
+            .map_err(|failure| error::describe(&failure))?;
+        if !is_in_effect {
+            // `search_path` is a list, which quotes would turn into the name of one schema.
             let value = if name == "search_path" { value } else { string(&value) };
             return Err(error::set_on_role(options, &name, &value));
         }

@@ -42,6 +42,7 @@ struct State {
     buffer: Vec<u8>,
     start: usize,
     end: usize,
+    /// Whether sqlx wrote last, and so gets the server's messages.
     is_driver_listening: bool,
     /// Whether sqlx has written to the server since the last `ReadyForQuery` was forwarded to it.
     is_driver_waiting: bool,
@@ -62,25 +63,34 @@ impl State {
     fn next_message(&mut self) -> io::Result<Option<&[u8]>> {
         let received = &self.buffer[self.start..self.end];
         let Some([_, length @ ..]) = received.first_chunk::<HEADER>() else { return Ok(None) };
+        // The length in the header doesn't count the byte of the type.
         let length = (u32::from_be_bytes(*length) as usize).saturating_add(1);
         if !(HEADER..=LONGEST).contains(&length) {
             return Err(io::Error::other(
                 "the response is malformed; check that PostgreSQL listens on this port",
             ));
         }
-        Ok(received.get(..length).inspect(|_| self.start += length))
+
+        let Some(message) = received.get(..length) else { return Ok(None) };
+        self.start += length;
+        Ok(Some(message))
     }
 
+    /// Reads from the server into the receive buffer. Fails if the server has closed the connection.
     fn poll_fill(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // Move the unconsumed bytes to the front.
         if self.start > 0 {
             self.buffer.copy_within(self.start..self.end, 0);
             self.end -= mem::take(&mut self.start);
         }
+
+        // Grow a buffer that is full or below its default size. Shrink a large one once it is empty.
         if self.end == self.buffer.len() || self.buffer.len() < BUFFER {
             self.buffer.resize(BUFFER.max(self.end * 2), 0);
         } else if self.end == 0 && self.buffer.len() > BUFFER {
             self.buffer = vec![0; BUFFER];
         }
+
         let mut free = ReadBuf::new(&mut self.buffer[self.end..]);
         ready!(Pin::new(&mut *self.server).poll_read(context, &mut free))?;
         self.end += free.filled().len();
@@ -90,6 +100,8 @@ impl State {
         })
     }
 
+    /// Writes and flushes `bytes`. It advances the slice past the written part, so that the next
+    /// poll continues there.
     fn poll_send(&mut self, context: &mut Context<'_>, bytes: &mut &[u8]) -> Poll<io::Result<()>> {
         while !bytes.is_empty() {
             match ready!(Pin::new(&mut *self.server).poll_write(context, bytes))? {
@@ -106,14 +118,17 @@ impl State {
     /// While the pipeline owns the socket, this returns `Pending` without registering a waker. That
     /// is safe, because sqlx's next write wakes the same task.
     fn poll_for_driver(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Vec<u8>>> {
+        // The fake response is due once sqlx has written its whole ping.
         if self.ping_left == 0 && !self.replay.is_empty() {
             return Poll::Ready(Ok(mem::take(&mut self.replay)));
         }
+
         let mut messages = Vec::new();
         while self.is_driver_listening {
             match self.next_message()? {
                 Some(message) => {
                     messages.extend_from_slice(message);
+                    // `Z` is `ReadyForQuery`, and `K` is `BackendKeyData`.
                     if message.starts_with(b"Z") {
                         self.is_driver_waiting = false;
                     } else if message.starts_with(b"K") {
@@ -132,14 +147,18 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The relay task: carries sqlx's requests to the server, and their answers back, until sqlx closes
+/// its socket or either direction fails.
 async fn carry(driver: Box<dyn Stream>, state: Arc<Mutex<State>>) {
     let (mut from_driver, mut to_driver) = tokio::io::split(driver);
+
     let requests = async {
         let mut buffer = vec![0; 8 << 10];
         while let count @ 1.. = from_driver.read(&mut buffer).await? {
             let mut bytes = &buffer[..count];
             poll_fn(|context| {
                 let mut state = lock(&state);
+                // The ping of a replay never reaches the server.
                 if state.ping_left > 0 {
                     state.ping_left = state.ping_left.saturating_sub(count);
                     return Poll::Ready(Ok(()));
@@ -158,6 +177,9 @@ async fn carry(driver: Box<dyn Stream>, state: Arc<Mutex<State>>) {
             to_driver.write_all(&messages).await?;
         }
     };
+
+    // A request may make sqlx the listener or complete a ping, and neither wakes `answers`. So
+    // `answers` must be polled after `requests` each time.
     let result: io::Result<()> = tokio::select! {
         biased;
         result = requests => result,
@@ -278,6 +300,7 @@ impl SharedSocket {
         self.drain(driver).await?;
         {
             let mut state = lock(&self.state);
+            // The response ends with a `ReadyForQuery`. The ping is a `Sync`, which has no body.
             state.replay = [messages, b"Z\0\0\0\x05", &[status]].concat();
             state.ping_left = HEADER;
         }

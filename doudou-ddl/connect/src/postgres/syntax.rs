@@ -8,51 +8,52 @@ use crate::network::{ESCAPING, decode, invalid};
 type Pairs = Vec<(String, String)>;
 
 pub(super) fn split(text: &str) -> Result<Pairs, Error> {
-    let is_keyword =
-        |word: &str| word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-    match after_scheme(text) {
-        Some(rest) => split_url(rest),
-        None if text.split_once('=').is_some_and(|(word, _)| is_keyword(word.trim())) => {
-            split_keywords(text)
-        }
-        None => Err(invalid("write postgres://user:password@host/database, or `host=… dbname=…`")),
+    if let Some(rest) = after_scheme(text) {
+        return split_url(rest);
     }
+    if begins_with_keyword(text) {
+        return split_keywords(text);
+    }
+    Err(invalid("write postgres://user:password@host/database, or `host=… dbname=…`"))
 }
 
+/// Returns the rest of a URL after `postgres://` or `postgresql://`.
 fn after_scheme(text: &str) -> Option<&str> {
     let (scheme, rest) = text.trim().split_once("://")?;
-    ["postgres", "postgresql"]
-        .iter()
-        .any(|known| known.eq_ignore_ascii_case(scheme))
-        .then_some(rest)
+    let is_postgres =
+        scheme.eq_ignore_ascii_case("postgres") || scheme.eq_ignore_ascii_case("postgresql");
+    if is_postgres { Some(rest) } else { None }
 }
 
+fn begins_with_keyword(text: &str) -> bool {
+    let Some((word, _)) = text.split_once('=') else { return false };
+    word.trim().bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
+}
+
+/// Splits a URL without its scheme. The parameters come last, so they override the other parts.
 fn split_url(rest: &str) -> Result<Pairs, Error> {
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let (rest, database) = rest.split_once('/').unwrap_or((rest, ""));
-    let parameters = query.split('&').filter(|parameter| !parameter.is_empty());
-    let parameters: Vec<_> =
-        parameters.map(|parameter| parameter.split_once('=').unwrap_or((parameter, ""))).collect();
-    // An `@` after the host suggests a password with an unescaped `/` or `?`. Reject the URL, so
-    // that no part of the password is taken for the host and shown in an error.
-    let is_ambiguous = |(name, value): &(&str, &str)| {
-        let may_have_one =
-            matches!(*name, "user" | "password" | "application_name") || value.starts_with('/');
-        name.contains('@') || (value.contains('@') && (database.is_empty() || !may_have_one))
-    };
-    if database.contains('@') || parameters.iter().any(is_ambiguous) {
-        return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
-    }
-    let (account, addresses) = rest.rsplit_once('@').unwrap_or(("", rest));
+    let (authority, database) = rest.split_once('/').unwrap_or((rest, ""));
+    let (account, addresses) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (user, password) = account.split_once(':').unwrap_or((account, ""));
+    let parameters: Vec<_> = query
+        .split('&')
+        .filter(|parameter| !parameter.is_empty())
+        .map(|parameter| parameter.split_once('=').unwrap_or((parameter, "")))
+        .collect();
+
+    refuse_late_at_sign(database, &parameters)?;
     // Reject URLs such as `host/db;password=x`. Their password would become part of the host or
     // database name, which errors show.
     if [addresses, database].iter().any(|part| part.contains([';', '&']) && part.contains('=')) {
         return Err(invalid("parameters start with `?` and are separated by `&`"));
     }
-    let (user, password) = account.split_once(':').unwrap_or((account, ""));
+    // Errors also show the user.
     if password.is_empty() && decode(user, "user")?.contains(':') {
         return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
     }
+
+    // As keywords, `a:1,b:2` is `host=a,b port=1,2`.
     let (hosts, ports): (Vec<_>, Vec<_>) = addresses.split(',').map(split_address).unzip();
     let hosts = hosts.join(",");
     let ports = ports.join(",");
@@ -63,9 +64,30 @@ fn split_url(rest: &str) -> Result<Pairs, Error> {
         ("port", &ports),
         ("dbname", database),
     ];
-    let parts = parts.into_iter().filter(|(_, value)| !value.trim_matches(',').is_empty());
-    let pair = |(name, value): (&str, &str)| Ok((name.to_owned(), decode(value, "text")?.into()));
-    parts.chain(parameters).map(pair).collect()
+    // An omitted part gives no keyword, so that its `PG*` variable applies. Several hosts without
+    // ports leave only commas.
+    let given_parts = parts.into_iter().filter(|(_, value)| !value.trim_matches(',').is_empty());
+
+    let mut pairs = Vec::new();
+    for (name, value) in given_parts.chain(parameters) {
+        pairs.push((name.to_owned(), decode(value, "text")?.into_owned()));
+    }
+    Ok(pairs)
+}
+
+/// Fails if there is an `@` after the host, which suggests a password with an unescaped `/` or `?`.
+/// A part of that password would be taken for the host and shown in an error.
+fn refuse_late_at_sign(database: &str, parameters: &[(&str, &str)]) -> Result<(), Error> {
+    let is_ambiguous = |(name, value): &(&str, &str)| {
+        // After a database, these values and paths may have an `@` of their own.
+        let may_have_one =
+            matches!(*name, "user" | "password" | "application_name") || value.starts_with('/');
+        name.contains('@') || (value.contains('@') && (database.is_empty() || !may_have_one))
+    };
+    if database.contains('@') || parameters.iter().any(is_ambiguous) {
+        return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
+    }
+    Ok(())
 }
 
 /// Splits `host:port` or `[IPv6]:port`. Either part may be empty.
@@ -76,40 +98,69 @@ fn split_address(address: &str) -> (&str, &str) {
     }
 }
 
+/// Splits libpq's form `host=db password='a b'`.
 fn split_keywords(text: &str) -> Result<Pairs, Error> {
     let malformed = || invalid("write `keyword=value`, and a value with spaces in single quotes");
     let mut pairs = Vec::new();
     let mut rest = text.trim();
     while !rest.is_empty() {
-        let (name, after) = rest.split_once('=').ok_or_else(malformed)?;
+        let (name, after_name) = rest.split_once('=').ok_or_else(malformed)?;
         let name = name.trim_end();
-        let after = after.trim_start();
-        let quoted = after.strip_prefix('\'');
-        let mut characters = quoted.unwrap_or(after).chars();
-        let mut value = String::new();
-        loop {
-            match (characters.next(), quoted.is_some()) {
-                (None, true) => return Err(malformed()),
-                (None, false) | (Some('\''), true) => break,
-                (Some(space), false) if space.is_whitespace() => break,
-                (Some('\\'), _) => value.extend(characters.next()),
-                (Some(character), _) => value.push(character),
-            }
-        }
+        let after_name = after_name.trim_start();
+        let (value, after_value) = read_value(after_name).ok_or_else(malformed)?;
+
         // Other drivers separate pairs with `;`. Reject `host=h;password=x`, whose password would
         // become part of this value, which errors may show.
-        let hides_pairs = quoted.is_none() && value.contains(';') && value.contains('=');
+        let is_quoted = after_name.starts_with('\'');
+        let hides_pairs = !is_quoted && value.contains(';') && value.contains('=');
         if name.contains(char::is_whitespace) || (hides_pairs && name != "password") {
             return Err(malformed());
         }
+
         pairs.push((name.to_owned(), value));
-        rest = characters.as_str().trim_start();
+        rest = after_value.trim_start();
     }
     Ok(pairs)
 }
 
+/// Reads the value at the start of `text`, which is in single quotes or ends at white space. A
+/// backslash escapes the next character.
+///
+/// Returns the value and the text after it, or `None` if the closing quote is missing.
+fn read_value(text: &str) -> Option<(String, &str)> {
+    let is_quoted = text.starts_with('\'');
+    let mut characters = text.strip_prefix('\'').unwrap_or(text).chars();
+    let mut value = String::new();
+    loop {
+        match characters.next() {
+            None if is_quoted => return None,
+            None => break,
+            Some('\'') if is_quoted => break,
+            Some(space) if !is_quoted && space.is_whitespace() => break,
+            Some('\\') => value.extend(characters.next()),
+            Some(character) => value.push(character),
+        }
+    }
+    Some((value, characters.as_str()))
+}
+
 /// Returns the settings in the keyword `options`, which are `-c name=value` or `--name=value`.
 pub(super) fn settings(options: &str) -> Pairs {
+    let mut pairs = Vec::new();
+    for argument in split_arguments(options) {
+        if let Some(setting) = argument.strip_prefix("-c").or(argument.strip_prefix("--"))
+            && let Some((name, value)) = setting.split_once('=')
+        {
+            // The server also takes a `-` in a name for a `_`.
+            pairs.push((name.replace('-', "_"), value.to_owned()));
+        }
+    }
+    pairs
+}
+
+/// Splits `options` at the white space that no backslash escapes. A `-c` is joined with the word
+/// after it, so that each setting is one argument.
+fn split_arguments(options: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut characters = options.chars();
     while let Some(character) = characters.next() {
@@ -121,9 +172,5 @@ pub(super) fn settings(options: &str) -> Pairs {
             character => words[last].push(character),
         }
     }
-    let setting = |word: &String| {
-        let (name, value) = word.strip_prefix("-c").or(word.strip_prefix("--"))?.split_once('=')?;
-        Some((name.replace('-', "_"), value.to_owned()))
-    };
-    words.iter().filter_map(setting).collect()
+    words
 }

@@ -41,6 +41,8 @@ pub(super) struct Tls {
 }
 
 impl Tls {
+    /// Consumes the TLS keywords. As in libpq, a file that they don't name may come from the user's
+    /// default folder.
     pub(super) fn read(
         keywords: &mut Keywords,
         variables: Environment<'_>,
@@ -49,33 +51,40 @@ impl Tls {
         let folders = default_folders(variables, std::env::consts::OS);
         let default_file =
             |name: &str| folders.iter().map(|folder| folder.join(name)).find(|file| file.is_file());
+
+        // `sslrootcert=system` stands for the system's CAs, and is no file.
         let root = keywords.take("sslrootcert");
-        let is_system = root.as_deref() == Some("system");
-        let mut mode = read_mode(keywords, is_system, warnings)?;
-        let mut ca = root.filter(|_| !is_system).map(PathBuf::from);
-        if mode >= Mode::Require && !is_system {
-            ca = ca.or_else(|| default_file("root.crt"));
-        }
+        let trusts_system = root.as_deref() == Some("system");
+        let mode = read_mode(keywords, trusts_system, warnings)?;
+        let ca = match root {
+            Some(_) if trusts_system => None,
+            Some(file) => Some(PathBuf::from(file)),
+            None if mode >= Mode::Require => default_file("root.crt"),
+            None => None,
+        };
         let certificate = keywords.take("sslcert").map(PathBuf::from);
-        let key = keywords.take("sslkey").map(PathBuf::from);
-        match (mode, &ca) {
-            (Mode::Disable, _) => {
-                if ca.is_some() || certificate.is_some() {
-                    warnings.push("TLS is disabled, so the certificate files are not used".into());
-                }
-                return Ok(Self { mode, ca: None, certificate: None, key: None });
+        let mut key = keywords.take("sslkey").map(PathBuf::from);
+
+        if mode == Mode::Disable {
+            if ca.is_some() || certificate.is_some() {
+                warnings.push("TLS is disabled, so the certificate files are not used".into());
             }
-            (Mode::VerifyCa, None) => {
-                return Err(invalid(
-                    "`sslmode=verify-ca` without a CA file would accept any public certificate: \
-                     set `sslrootcert=FILE`, or use `sslmode=verify-full`",
-                ));
-            }
-            (_, Some(_)) => mode = mode.max(Mode::VerifyCa),
-            (_, None) => {}
+            return Ok(Self { mode, ca: None, certificate: None, key: None });
         }
+        if mode == Mode::VerifyCa && ca.is_none() {
+            return Err(invalid(
+                "`sslmode=verify-ca` without a CA file would accept any public certificate: \
+                 set `sslrootcert=FILE`, or use `sslmode=verify-full`",
+            ));
+        }
+        // A CA file turns verification on, also for `prefer` and `require`.
+        let mode = if ca.is_some() { mode.max(Mode::VerifyCa) } else { mode };
+
         let certificate = certificate.or_else(|| default_file("postgresql.crt"));
-        let key = key.or_else(|| certificate.as_ref().and(default_file("postgresql.key")));
+        // A key without a certificate would be refused, so the default key isn't taken alone.
+        if certificate.is_some() && key.is_none() {
+            key = default_file("postgresql.key");
+        }
         Ok(Self { mode, ca, certificate, key })
     }
 }
@@ -111,6 +120,7 @@ fn read_mode(
     if trusts_system && mode != Mode::VerifyFull {
         return Err(invalid("`sslrootcert=system` needs `sslmode=verify-full`"));
     }
+
     let binding = [("disable", false), ("prefer", false), ("require", true)];
     if keywords.choose("channel_binding", &binding)? != Some(true) {
         return Ok(mode);

@@ -9,20 +9,34 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
-/// The idle time and the interval in seconds, and the number of probes, where they are given.
+/// The settings of TCP keepalives. Each is `None` unless the connection string gives it.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Keepalives(pub(crate) [Option<u32>; 3]);
+pub(crate) struct Keepalives {
+    /// The idle time before the first probe, in seconds.
+    pub(crate) idle: Option<u32>,
+    /// The time between two probes, in seconds.
+    pub(crate) interval: Option<u32>,
+    /// The number of unanswered probes after which the connection counts as lost.
+    pub(crate) count: Option<u32>,
+}
 
 impl Keepalives {
     /// The values that are used unless others are given.
-    pub(crate) const USUAL: [u32; 3] = [60, 10, 6];
+    pub(crate) const USUAL_IDLE: u32 = 60;
+    pub(crate) const USUAL_INTERVAL: u32 = 10;
+    pub(crate) const USUAL_COUNT: u32 = 6;
     /// The largest values that Linux accepts.
-    const LARGEST: [u32; 3] = [32_767, 32_767, 127];
+    const MAX_SECONDS: u32 = 32_767;
+    const MAX_COUNT: u32 = 127;
 
+    /// Turns keepalives on for a socket. A value that is missing or 0 gets the usual one.
     pub(super) fn set(self, stream: &TcpStream) {
-        let [idle, interval, count] = [0, 1, 2].map(|at| {
-            self.0[at].filter(|given| *given > 0).unwrap_or(Self::USUAL[at]).min(Self::LARGEST[at])
-        });
+        let given_or =
+            |given: Option<u32>, usual: u32| given.filter(|value| *value > 0).unwrap_or(usual);
+        let idle = given_or(self.idle, Self::USUAL_IDLE).min(Self::MAX_SECONDS);
+        let interval = given_or(self.interval, Self::USUAL_INTERVAL).min(Self::MAX_SECONDS);
+        let count = given_or(self.count, Self::USUAL_COUNT).min(Self::MAX_COUNT);
+
         let probes = TcpKeepalive::new()
             .with_time(Duration::from_secs(idle.into()))
             .with_interval(Duration::from_secs(interval.into()))
@@ -49,17 +63,11 @@ impl Keepalives {
         let server = TcpStream::connect((host, port)).await?;
         server.set_nodelay(true)?;
         self.set(&server);
-        let accept = async move {
-            loop {
-                // An abstract socket has no permissions.
-                let (client, _) = listener.accept().await?;
-                if client.peer_cred()?.pid() == Some(std::process::id().cast_signed()) {
-                    return io::Result::Ok(client);
-                }
-            }
-        };
+
         tokio::spawn(async move {
-            let accepted = tokio::time::timeout(Duration::from_mins(1), accept).await;
+            // The time limit frees both sockets if the driver never connects.
+            let accepted =
+                tokio::time::timeout(Duration::from_mins(1), accept_own_process(listener)).await;
             if let Ok(Ok(client)) = accepted {
                 super::carry(client, server).await;
             }
@@ -70,5 +78,19 @@ impl Keepalives {
     #[cfg(not(target_os = "linux"))]
     pub(crate) async fn tunnel(self, _: &str, _: u16, _: &str) -> io::Result<Option<String>> {
         Ok(None)
+    }
+}
+
+/// Waits for a client of this process, and drops all others. An abstract socket has no permissions,
+/// so any process may connect to it.
+#[cfg(target_os = "linux")]
+async fn accept_own_process(
+    listener: tokio::net::UnixListener,
+) -> io::Result<tokio::net::UnixStream> {
+    loop {
+        let (client, _) = listener.accept().await?;
+        if client.peer_cred()?.pid() == Some(std::process::id().cast_signed()) {
+            return Ok(client);
+        }
     }
 }

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
 use tokio_rustls::rustls::crypto::ring;
 
 pub(crate) use keepalives::Keepalives;
@@ -79,6 +80,7 @@ impl Route {
     }
 }
 
+/// A running relay to one server.
 pub(crate) struct Relay {
     pub(crate) route: Route,
     /// The port on 127.0.0.1.
@@ -93,11 +95,12 @@ impl Relay {
         static RELAYS: Mutex<Vec<(TypeId, Arc<Relay>)>> = Mutex::new(Vec::new());
         let protocol = TypeId::of::<H>();
         let mut relays = RELAYS.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, relay)) =
-            relays.iter().find(|entry| entry.0 == protocol && entry.1.route == route)
-        {
-            return Ok(Arc::clone(relay));
+        for (known_protocol, relay) in relays.iter() {
+            if *known_protocol == protocol && relay.route == route {
+                return Ok(Arc::clone(relay));
+            }
         }
+
         let relay = start::<H>(route).map_err(|error| {
             io::Error::other(format!("a CA file needs a port on 127.0.0.1: {error}"))
         })?;
@@ -113,13 +116,15 @@ impl Relay {
 
 /// Fails unless `given` is the token. The time of the comparison doesn't depend on the token.
 pub(crate) fn check_token(given: &[u8], token: &str) -> io::Result<()> {
-    let pairs = given.iter().zip(token.bytes());
-    if pairs.fold(0, |bits, (a, b)| bits | (a ^ b)) != 0 || given.len() != TOKEN_LENGTH {
+    // All bytes are compared, also after the first one that differs.
+    let differing_bits = given.iter().zip(token.bytes()).fold(0, |bits, (a, b)| bits | (a ^ b));
+    if differing_bits != 0 || given.len() != TOKEN_LENGTH {
         return Err(io::Error::other("this port serves only the process that opened it"));
     }
     Ok(())
 }
 
+/// Returns [`TOKEN_LENGTH`] random hexadecimal digits.
 pub(crate) fn random_token() -> io::Result<String> {
     let mut random = [0; 16];
     #[allow(deprecated, reason = "the driver and the server use ring")]
@@ -128,26 +133,37 @@ pub(crate) fn random_token() -> io::Result<String> {
     Ok(format!("{:0TOKEN_LENGTH$x}", u128::from_ne_bytes(random)))
 }
 
+/// Opens a loopback port, and starts the thread that serves it.
 fn start<H: Handshake>(route: Route) -> io::Result<Arc<Relay>> {
     let token = random_token()?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     listener.set_nonblocking(true)?;
     let relay = Arc::new(Relay { route, port: listener.local_addr()?.port(), token });
+
+    // The new thread sets up the runtime, because `block_on` panics in a thread that already runs
+    // one, as the caller's does. It reports the outcome through the channel.
+    let (report, outcome) = std::sync::mpsc::channel::<io::Result<()>>();
     let shared = Arc::clone(&relay);
-    let (started, result) = std::sync::mpsc::channel();
-    let run = move || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;
-        io::Result::Ok((runtime, listener))
-    };
-    std::thread::Builder::new().name("database-tls".to_owned()).spawn(move || match run() {
+    let thread = std::thread::Builder::new().name("database-tls".to_owned());
+    thread.spawn(move || match runtime_for(listener) {
         Ok((runtime, listener)) => {
-            let _ = started.send(Ok(()));
+            let _ = report.send(Ok(()));
             runtime.block_on(accept::<H>(listener, shared));
         }
-        Err(error) => drop(started.send(Err(error))),
+        Err(error) => {
+            let _ = report.send(Err(error));
+        }
     })?;
-    result.recv().map_err(io::Error::other)?.map(|()| relay)
+
+    outcome.recv().map_err(io::Error::other)??;
+    Ok(relay)
+}
+
+/// Builds the runtime of a relay's thread, and registers the listener with it.
+fn runtime_for(listener: TcpListener) -> io::Result<(Runtime, tokio::net::TcpListener)> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;
+    Ok((runtime, listener))
 }
 
 async fn accept<H: Handshake>(listener: tokio::net::TcpListener, relay: Arc<Relay>) {

@@ -30,6 +30,7 @@ pub(crate) enum Trust {
     File,
     /// Those from the system's CAs that name the host.
     System,
+    /// Every certificate, without verification.
     Any,
 }
 
@@ -58,23 +59,26 @@ fn configuration(route: &Route, trust: Trust) -> io::Result<ClientConfig> {
         .map_err(io::Error::other)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    let Some((chain, file)) = &route.identity else {
+
+    let Some((chain_file, key_file)) = &route.identity else {
         return Ok(builder.with_no_client_auth());
     };
-    let key = PrivateKeyDer::from_pem_file(file).map_err(|error| invalid(file, &error))?;
-    builder.with_client_auth_cert(certificates(chain)?, key).map_err(|error| invalid(file, &error))
+    let key = PrivateKeyDer::from_pem_file(key_file).map_err(|error| invalid(key_file, &error))?;
+    let chain = certificates(chain_file)?;
+    builder.with_client_auth_cert(chain, key).map_err(|error| invalid(key_file, &error))
 }
 
 fn certificates(file: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
-    let all = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
-    all.map_err(|error| invalid(file, &error))
+    let parsed = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    parsed.map_err(|error| invalid(file, &error))
 }
 
 fn invalid(file: &Path, error: &dyn std::error::Error) -> io::Error {
     io::Error::other(format!("{} can't be used: {error}", file.display()))
 }
 
-/// rustls' own verifier always checks the name, which the certificates that servers generate lack.
+/// Verifies a server's certificate, and its name only if that is asked for. rustls' own verifier
+/// always checks the name, which the certificates that servers generate lack.
 #[derive(Debug)]
 struct Verifier {
     trust: Trust,

@@ -90,27 +90,42 @@ pub async fn choose<H: Host>(hosts: &[H]) -> Result<(H::Connection, Rank), Vec<(
     if let [host] = hosts {
         return open_only(host).await.map_err(|failure| vec![(host, failure)]);
     }
+
+    // The hosts that have answered come first, in the order of the list. The silent ones follow,
+    // beginning with the one that was tried longest ago.
     let mut hosts: Vec<_> = hosts.iter().map(|host| (silence::since(&host.key()), host)).collect();
     hosts.sort_by_key(|(silent_since, _)| *silent_since);
-    for (_, host) in hosts.iter().skip(1).filter(|(_, host)| silence::claim_probe(&host.key())) {
-        tokio::spawn(probe(H::clone(host)));
+
+    // The search may never reach a silent host, so a background task notices its return. The first
+    // host needs none, because it is always tried.
+    for (_, host) in hosts.iter().skip(1) {
+        if silence::claim_probe(&host.key()) {
+            tokio::spawn(probe(H::clone(host)));
+        }
     }
+
     let mut failures = Vec::new();
     let mut best: Option<(H::Connection, Rank)> = None;
     for (silent_since, host) in hosts {
-        if best.as_ref().is_some_and(|(_, rank)| *rank == 0 || silent_since.is_some()) {
+        // No rank is better than 0, and a usable host is better than the wait for a silent one.
+        let best_rank = best.as_ref().map(|(_, rank)| *rank);
+        if best_rank == Some(0) || (best_rank.is_some() && silent_since.is_some()) {
             break;
         }
-        let loser = match silence::watch(host.key(), host.open()).await {
-            Ok(found) if best.as_ref().is_some_and(|(_, rank)| *rank <= found.1) => Some(found),
-            Ok(found) => best.replace(found),
+
+        let (connection, rank) = match silence::watch(host.key(), host.open()).await {
+            Ok(found) => found,
             Err(failure) => {
                 failures.push((host, failure));
-                None
+                continue;
             }
         };
-        if let Some((connection, _)) = loser {
+
+        // Of two hosts with the same rank, the earlier one wins.
+        if best_rank.is_some_and(|best_rank| best_rank <= rank) {
             H::close(connection).await;
+        } else if let Some((former_best, _)) = best.replace((connection, rank)) {
+            H::close(former_best).await;
         }
     }
     best.ok_or(failures)
@@ -118,14 +133,11 @@ pub async fn choose<H: Host>(hosts: &[H]) -> Result<(H::Connection, Rank), Vec<(
 
 /// Joins the causes of several hosts for a message. A single one needs no name.
 pub fn list_causes(causes: &[(String, String)]) -> String {
-    match causes {
-        [(_, cause)] => cause.clone(),
-        _ => causes
-            .iter()
-            .map(|(host, cause)| format!("{host}: {cause}"))
-            .collect::<Vec<_>>()
-            .join("; "),
+    if let [(_, cause)] = causes {
+        return cause.clone();
     }
+    let named: Vec<_> = causes.iter().map(|(host, cause)| format!("{host}: {cause}")).collect();
+    named.join("; ")
 }
 
 /// Finds out whether a silent host answers again.
@@ -135,8 +147,11 @@ async fn probe<H: Host>(host: H) {
     }
 }
 
-/// Connects to the only address. If that has lately led to both roles, its read-only servers are
-/// refused, because their reads may be stale.
+/// Connects to the only address. It may be a load balancer, so a login that reaches a read-only
+/// server is repeated, up to [`LOGINS`] in all.
+///
+/// If none reaches a writer, the last one is used. But if the address has lately led to both roles,
+/// its read-only servers are refused, because their reads may be stale.
 async fn open_only<H: Host>(host: &H) -> Result<(H::Connection, Rank), H::Failure> {
     // The names of the read-only servers that the logins have reached.
     let mut servers = Vec::new();
@@ -144,6 +159,7 @@ async fn open_only<H: Host>(host: &H) -> Result<(H::Connection, Rank), H::Failur
         let (mut connection, rank) = host.open().await?;
         let finding = Finding::of(&host.key());
         if rank != READ_ONLY {
+            // The address has led to both roles, or its one server has become writable.
             if !servers.is_empty() {
                 Finding::set(host.key(), Some(Finding::Balancer));
             } else if matches!(finding, Some(Finding::SoleServer(_))) {
@@ -164,6 +180,7 @@ async fn open_only<H: Host>(host: &H) -> Result<(H::Connection, Rank), H::Failur
 
         let is_last = servers.len() == LOGINS;
         if is_last && !matches!(finding, Some(Finding::Balancer)) {
+            // Remember a single server, so that later connections to it need only one login.
             if servers.iter().all(|name| *name == servers[0]) {
                 Finding::set(host.key(), servers.swap_remove(0).map(Finding::SoleServer));
             }

@@ -23,8 +23,14 @@ pub(super) fn since(host: &str) -> Option<Instant> {
 /// Returns whether the caller should probe a silent host now.
 pub(super) fn claim_probe(host: &str) -> bool {
     let mut hosts = silent();
-    let due = hosts.get_mut(host).filter(|since| since.elapsed() > PROBE_INTERVAL);
-    due.map(|since| *since = Instant::now()).is_some()
+    match hosts.get_mut(host) {
+        Some(last_attempt) if last_attempt.elapsed() > PROBE_INTERVAL => {
+            // The new time keeps other callers from probing it too.
+            *last_attempt = Instant::now();
+            true
+        }
+        _ => false,
+    }
 }
 
 /// Runs a login. The host counts as silent if that fails or is dropped after a long wait.
@@ -32,24 +38,34 @@ pub(super) async fn watch<T, E>(
     host: String,
     login: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
-    let mut wait = Wait { host, start: Some(Instant::now()) };
-    let answer = login.await;
-    wait.start.take_if(|start| answer.is_ok() || start.elapsed() < NO_ANSWER_THRESHOLD);
-    answer
+    let mut wait = Wait { host, start: Instant::now(), has_answer: false };
+    let result = login.await;
+    wait.finish(result.is_ok());
+    result
 }
 
+/// The wait for a login. It records the outcome when it is dropped, so that a cancelled login
+/// counts too.
 struct Wait {
     host: String,
-    /// `None` once the host has answered.
-    start: Option<Instant>,
+    start: Instant,
+    has_answer: bool,
+}
+
+impl Wait {
+    /// Notes that the login has ended. A quick failure, such as a refusal, is an answer too.
+    fn finish(&mut self, has_succeeded: bool) {
+        self.has_answer = has_succeeded || self.start.elapsed() < NO_ANSWER_THRESHOLD;
+    }
 }
 
 impl Drop for Wait {
     fn drop(&mut self) {
-        match self.start {
-            None => _ = silent().remove(&self.host),
-            Some(start) if start.elapsed() < NO_ANSWER_THRESHOLD => {}
-            Some(_) => _ = silent().insert(std::mem::take(&mut self.host), Instant::now()),
+        // A login that is cancelled early shows nothing about its host, and matches neither case.
+        if self.has_answer {
+            silent().remove(&self.host);
+        } else if self.start.elapsed() >= NO_ANSWER_THRESHOLD {
+            silent().insert(std::mem::take(&mut self.host), Instant::now());
         }
     }
 }

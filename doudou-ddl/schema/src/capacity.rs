@@ -24,17 +24,21 @@ impl Capacity {
     /// Whether it has every value of `other`, in a form that the same code can read and write.
     pub(crate) fn holds(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Integer(min, max), Self::Integer(low, high)) => min <= low && high <= max,
-            (Self::Decimal(whole, part), Self::Decimal(a, b)) => a <= whole && b <= part,
-            (Self::Text(length), Self::Text(other)) => other <= length,
+            (Self::Integer(min, max), Self::Integer(other_min, other_max)) => {
+                min <= other_min && other_max <= max
+            }
+            (Self::Decimal(whole, fraction), Self::Decimal(other_whole, other_fraction)) => {
+                other_whole <= whole && other_fraction <= fraction
+            }
+            (Self::Text(length), Self::Text(other_length)) => other_length <= length,
             (Self::Text(length), Self::Labels(labels)) => {
                 labels.iter().all(|label| label.len() as u64 <= *length)
             }
-            (Self::Labels(all), Self::Labels(labels)) => {
-                labels.iter().all(|label| all.contains(label))
+            (Self::Labels(labels), Self::Labels(other_labels)) => {
+                other_labels.iter().all(|label| labels.contains(label))
             }
-            (Self::Sized(family, size), Self::Sized(same, other)) => {
-                family == same && other <= size
+            (Self::Sized(family, size), Self::Sized(other_family, other_size)) => {
+                family == other_family && other_size <= size
             }
             _ => self == other,
         }
@@ -43,8 +47,10 @@ impl Capacity {
     /// Whether it is known to hold the value of a literal.
     pub(crate) fn holds_literal(&self, literal: &str) -> bool {
         match self {
-            Self::Integer(min, max) => (literal.parse::<i128>())
-                .is_ok_and(|number| (i128::from(*min)..=i128::from(*max)).contains(&number)),
+            Self::Integer(min, max) => {
+                let range = i128::from(*min)..=i128::from(*max);
+                literal.parse::<i128>().is_ok_and(|number| range.contains(&number))
+            }
             Self::Text(length) => literal.chars().count() as u64 <= *length,
             Self::Labels(labels) => labels.iter().any(|label| label == literal),
             Self::Decimal(..) | Self::Sized(..) | Self::Other(_) => false,

@@ -1,7 +1,8 @@
 //! Finds the new columns that existing rows get no declared value for.
 //!
-//! The command judges by a field's type whether it reads such a column's zero, and refuses in
-//! doubt. `Db::sync` asks the compiled field.
+//! Such a column gets the zero value of its SQL type, which its field may be unable to read. The
+//! command has only the field's type to judge that by, and refuses in doubt. `Db::sync` tests the
+//! compiled field.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,30 +24,39 @@ pub struct Fill<'a> {
     pub(crate) column: &'a Column,
 }
 
-/// Returns such columns among those that a plan adds to existing tables.
+/// Returns the required columns without a value among those that a plan adds to existing tables.
 #[must_use]
 pub fn fills<'a>(naming: &Naming, plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     let mut added = BTreeSet::new();
-
     for statement in &plan.statements {
         let table = naming.parse(&statement.table);
         let changes = statement.changes.iter().filter(|change| change.sign() == Sign::Add);
         added.extend(changes.map(|change| (table.clone(), change.object())));
     }
+    if added.is_empty() {
+        return Vec::new();
+    }
+
     let mut fills = Vec::new();
-    for (table_at, table) in tables.iter().enumerate().filter(|_| !added.is_empty()) {
-        for (at, column) in table.columns.iter().enumerate() {
-            let has_value = column.nullable
-                || column.default.is_some()
-                || column.fill.is_some()
-                || column.auto.is_some()
-                || column.generated.is_some();
-            if !has_value && added.contains(&(naming.of(table), Object::Column(&column.name))) {
-                fills.push(Fill { position: (table_at, at), table, column });
+    for (table_at, table) in tables.iter().enumerate() {
+        for (column_at, column) in table.columns.iter().enumerate() {
+            if !has_declared_value(column)
+                && added.contains(&(naming.of(table), Object::Column(&column.name)))
+            {
+                fills.push(Fill { position: (table_at, column_at), table, column });
             }
         }
     }
     fills
+}
+
+/// Whether the declaration of a new column says which value the existing rows get.
+fn has_declared_value(column: &Column) -> bool {
+    column.nullable
+        || column.default.is_some()
+        || column.fill.is_some()
+        || column.auto.is_some()
+        || column.generated.is_some()
 }
 
 impl Fill<'_> {
@@ -54,11 +64,11 @@ impl Fill<'_> {
     /// [`Options::reads_zero`](crate::plan::Options::reads_zero).
     #[must_use]
     pub fn is_readable(&self, kind: Kind, known: &BTreeMap<(String, String), bool>) -> bool {
-        if let Some(&reads) =
-            known.get(&(self.table.full_name().to_string(), self.column.name.clone()))
-        {
+        let key = (self.table.full_name().to_string(), self.column.name.clone());
+        if let Some(&reads) = known.get(&key) {
             return reads && !is_parsed_text(self.column);
         }
+
         match self.column.ty {
             Type::Date | Type::DateTime | Type::Instant if kind.has_zero_dates() => false,
             Type::List(_) if kind.has_arrays() => true,

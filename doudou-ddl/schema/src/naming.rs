@@ -118,7 +118,8 @@ impl Naming {
         let full = Self::with_prefix(given, prefix);
         let key = self.parse(&full);
         let exists = existing.iter().any(|table| self.parse(table) == key);
-        if !exists && given.starts_with(&*self.case.key(prefix)) { given.to_owned() } else { full }
+        let has_stored_prefix = given.starts_with(&*self.case.key(prefix));
+        if has_stored_prefix && !exists { given.to_owned() } else { full }
     }
 
     /// Whether a name without a namespace begins with `prefix`.
@@ -166,6 +167,7 @@ impl Naming {
         TableKey(self.text(namespace, name).into_owned())
     }
 
+    /// Returns the text of a table's key, which omits the connection's own namespace.
     fn text<'a>(&self, namespace: Option<&str>, name: &'a str) -> Cow<'a, str> {
         let name = self.as_stored(name);
         match namespace.map(|namespace| self.as_stored(namespace)) {
@@ -176,6 +178,7 @@ impl Naming {
         }
     }
 
+    /// Cuts a name as the server does, and returns the form in which it is compared.
     fn as_stored<'a>(&self, name: &'a str) -> Cow<'a, str> {
         let end = self.longest.map_or(name.len(), |longest| name.floor_char_boundary(longest));
         self.case.key(&name[..end])

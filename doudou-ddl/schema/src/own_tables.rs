@@ -22,28 +22,39 @@ pub struct Missing {
     pub is_essential: bool,
 }
 
+/// Returns the statements that create a table under `name`, with its indexes.
 fn create_table(table: &Table, dialect: &dyn Dialect, name: &str) -> String {
-    let (text, options) = dialect.storage();
-    let (short, key) = dialect.names();
-    let mut columns =
-        table.columns.replace("{name}", short).replace("{key}", key).replace("{text}", text);
-    columns = columns.replace("{place}", &dialect.counter("place"));
-    columns = columns.replace("{id}", &dialect.numbered_key("id"));
+    // The columns are written for all databases, with placeholders for the parts that differ.
+    let (text_type, table_options) = dialect.storage();
+    let (name_type, key_type) = dialect.names();
+    let mut definitions = table
+        .columns
+        .replace("{name}", name_type)
+        .replace("{key}", key_type)
+        .replace("{text}", text_type)
+        .replace("{place}", &dialect.counter("place"))
+        .replace("{id}", &dialect.numbered_key("id"));
+
     let quoted = dialect.identifier(name);
-    let mut after = String::new();
-    for Index { suffix, columns: parts, is_unique, condition } in table.indexes {
+    let mut later_statements = String::new();
+    for Index { suffix, columns, is_unique, condition } in table.indexes {
         let index = dialect.identifier(&format!("{name}_{suffix}"));
         let unique = if *is_unique { "UNIQUE " } else { "" };
         if dialect.has_inline_indexes() {
-            columns += &format!(", {unique}INDEX {index} ({parts})");
+            definitions += &format!(", {unique}INDEX {index} ({columns})");
         } else {
-            after +=
-                &format!(";\nCREATE {unique}INDEX IF NOT EXISTS {index} ON {quoted} ({parts})");
-            after.extend(condition.map(|condition| format!(" WHERE {condition}")));
+            later_statements +=
+                &format!(";\nCREATE {unique}INDEX IF NOT EXISTS {index} ON {quoted} ({columns})");
+            if let Some(condition) = condition {
+                later_statements += &format!(" WHERE {condition}");
+            }
         }
     }
-    after.extend(dialect.register(name).map(|sql| format!(";\n{sql}")));
-    format!("CREATE TABLE IF NOT EXISTS {quoted} ({columns}){options}{after}")
+
+    if let Some(registration) = dialect.register(name) {
+        later_statements += &format!(";\n{registration}");
+    }
+    format!("CREATE TABLE IF NOT EXISTS {quoted} ({definitions}){table_options}{later_statements}")
 }
 
 async fn exists(connection: &mut Connection, name: &str) -> Result<bool, Error> {

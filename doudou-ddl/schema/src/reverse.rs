@@ -48,29 +48,41 @@ pub async fn describe(
     } else {
         connection.describe_like(&declared, prefix).await?
     };
-    let mut scan = Scan { connection, uses: HashMap::new(), result: Reversed::default() };
-    for column in described.tables.iter().flat_map(|table| &table.columns) {
-        if let Type::Enum { name, .. } = &column.ty {
-            *scan.uses.entry(name.clone()).or_default() += 1;
-        }
-    }
+
+    let enum_uses = count_enum_uses(&described.tables);
     let structs = naming.index(&declared);
     if !prefix.is_empty() {
         omit_sequence_names(&naming, &mut described.tables, &structs);
     }
+
+    let mut scan = Scan { connection, enum_uses, result: Reversed::default() };
     let sources = Tables::pair_declared(&naming, &described.tables, &stored.tables).sources;
     for (table, source) in described.tables.iter_mut().zip(sources) {
-        let Some(stored) = source.map(|at| &stored.tables[at]) else { continue };
+        let Some(source) = source else { continue };
+        let stored = &stored.tables[source];
         let declared = structs.get(&naming.of(table)).copied();
+
         if let Err(error) = scan.fit(table, stored, declared).await {
             let name = stored.full_name();
-            scan.result
-                .warnings
-                .push(format!("`{name}`: the fields may not fit the rows: {error}"));
+            let warning = format!("`{name}`: the fields may not fit the rows: {error}");
+            scan.result.warnings.push(warning);
         }
-        declared.into_iter().for_each(|declared| keep_renamed_variants(table, declared));
+        if let Some(declared) = declared {
+            keep_renamed_variants(table, declared);
+        }
     }
     Ok(Reversed { described, ..scan.result })
+}
+
+/// Counts the columns that use each enum.
+fn count_enum_uses(tables: &[Table]) -> HashMap<TableName, usize> {
+    let mut uses: HashMap<TableName, usize> = HashMap::new();
+    for column in tables.iter().flat_map(|table| &table.columns) {
+        if let Type::Enum { name, .. } = &column.ty {
+            *uses.entry(name.clone()).or_default() += 1;
+        }
+    }
+    uses
 }
 
 /// Keeps the instants of `declared`, the struct of an external table, that fit its local times.
@@ -114,9 +126,13 @@ pub async fn views(
     let versions = records::list(connection).await?;
     let naming = connection.naming();
     let mut described = connection.views(prefix, mapping).await?;
+
+    // A view with the name of a recorded version's table stands in for that table during a rename.
     described
         .tables
         .retain(|view| !versions.iter().any(|version| version.tables.has(&naming.of(view))));
+
+    // Keep only the properties that apply to a view.
     for view in &mut described.tables {
         let Table { name, namespace, comment, columns, .. } = std::mem::take(view);
         *view = Table { name, namespace, comment, columns, is_view: true, ..Table::default() };
@@ -134,6 +150,15 @@ pub struct Sampled {
     pub rows: u64,
     /// Whether each of these rows has the same value in the compared column.
     pub is_copy: bool,
+}
+
+impl Sampled {
+    /// Reads a row with the value, the number of its rows, and the number of copies among them.
+    fn from_row(row: Vec<Option<String>>) -> Option<Self> {
+        let [value, rows, copies] = <[_; 3]>::try_from(row).ok()?;
+        let is_copy = rows == copies;
+        Some(Self { value, is_copy, rows: rows?.parse().ok()? })
+    }
 }
 
 /// Counts the values of a column in up to 100,000 rows, and compares them with another column.
@@ -158,6 +183,8 @@ pub async fn sample(
         Some(other) => format!("{value} = {}", dialect.identifier(&other.name)),
         None => "0 = 1".to_owned(),
     };
+
+    // In the inner query, `v` is the value, and `c` is NULL unless the row is a copy.
     let [text, rows, copies] =
         ["v", "count(*)", "count(c)"].map(|sql| format!("trim(CAST({sql} AS char(40)))"));
     let query = format!(
@@ -165,56 +192,78 @@ pub async fn sample(
          AS c FROM {} LIMIT 100000) s GROUP BY 1",
         dialect.table(&table.full_name())
     );
-    let sampled = |row: Vec<Option<String>>| {
-        let [value, rows, copies] = <[_; 3]>::try_from(row).ok()?;
-        Some(Sampled { value, is_copy: rows == copies, rows: rows?.parse().ok()? })
-    };
-    Ok(connection.query("reading rows", &query).await?.into_iter().filter_map(sampled).collect())
+    let groups = connection.query("reading rows", &query).await?;
+    Ok(groups.into_iter().filter_map(Sampled::from_row).collect())
 }
 
 /// Leaves out the names of sequences, because each installation needs its own. A name stays if a
 /// struct states it or a default draws from it.
 fn omit_sequence_names(naming: &Naming, tables: &mut [Table], structs: &HashMap<TableKey, &Table>) {
+    // All expressions that draw from a sequence, in one text that is searched for names.
     let expressions = tables.iter_mut().flat_map(Table::expressions_mut);
     let draws: String =
         expressions.filter(|sql| sql.contains("nextval")).map(|sql| &**sql).collect();
+
     for table in tables {
         let declared = structs.get(&naming.of(table));
         for column in &mut table.columns {
-            if let Some(sql) = &column.sequence
-                && let Some((options, name)) = sql.split_once("SEQUENCE NAME ")
-                && !draws.contains(name.trim_matches('"'))
-                && declared.and_then(|own| own.column(&column.name)?.sequence.as_ref()) != Some(sql)
-            {
-                column.sequence = (!options.is_empty()).then(|| options.trim_end().to_owned());
+            let Some(sql) = &column.sequence else { continue };
+            let Some((options, name)) = sql.split_once("SEQUENCE NAME ") else { continue };
+
+            let field = declared.and_then(|declared| declared.column(&column.name));
+            let is_stated = field.is_some_and(|field| field.sequence.as_ref() == Some(sql));
+            if is_stated || draws.contains(name.trim_matches('"')) {
+                continue;
             }
+            column.sequence =
+                if options.is_empty() { None } else { Some(options.trim_end().to_owned()) };
         }
     }
 }
 
+/// Reads the rows of tables, and adapts their fields to the values that it finds.
 struct Scan<'a> {
     connection: &'a mut Connection,
     /// The number of columns that use each enum.
-    uses: HashMap<TableName, usize>,
+    enum_uses: HashMap<TableName, usize>,
     result: Reversed,
 }
 
+/// A kind of values that the field of one column can't read.
+struct FieldMisfit {
+    /// The index of the field in its table.
+    position: usize,
+    /// The name of the column in the database, which differs from the field's before a rename.
+    column: String,
+    misfit: Misfit,
+}
+
 impl Scan<'_> {
+    /// Changes the fields of `table` so that they read its rows, and adds warnings that say why.
+    ///
+    /// `stored` is the same table, described without a struct. `declared` is its struct, if it has
+    /// one already.
     async fn fit(
         &mut self,
         table: &mut Table,
         stored: &Table,
         declared: Option<&Table>,
     ) -> Result<(), Error> {
-        let owner = table.full_name();
+        let table_name = table.full_name();
         let mut retyped = BTreeSet::new();
-        for (at, column, Misfit { condition, values, remedy }) in self.find(table, stored).await? {
-            let field = &mut table.columns[at];
+        for FieldMisfit { position, column, misfit } in self.find_misfits(table, stored).await? {
+            // The further misfits of a field were found for the type that it no longer has.
+            if retyped.contains(&position) {
+                continue;
+            }
+
+            let Misfit { condition, values, remedy } = misfit;
+            let field = &mut table.columns[position];
             let written = declared.and_then(|declared| declared.column(&field.name));
             let consequence = match remedy {
-                _ if retyped.contains(&at) => continue,
                 Remedy::Optional => {
-                    self.result.optional.insert((owner.clone(), field.name.clone()));
+                    self.result.optional.insert((table_name.clone(), field.name.clone()));
+                    // Only a new field gets the warning.
                     if written.is_some() {
                         continue;
                     }
@@ -226,7 +275,7 @@ impl Scan<'_> {
                 }
                 Remedy::Type(ty, sql_type) | Remedy::TypeIfNew(ty, sql_type) => {
                     retype(field, ty, sql_type);
-                    retyped.insert(at);
+                    retyped.insert(position);
                     "its field gets a type that holds them"
                 }
                 Remedy::Variants(value, sql_type) => {
@@ -236,53 +285,45 @@ impl Scan<'_> {
                     self.add_variants(field, &query).await?
                 }
             };
+
             let place = format!("`{}`: column `{column}`", stored.full_name());
             self.result.warnings.push(format!("{place} has {values}: {consequence}"));
         }
         Ok(())
     }
 
-    /// Returns the misfits that occur, each with its field's position and its column's name.
-    async fn find(
+    /// Returns the misfits that occur in a table. One query tests for all that are possible.
+    async fn find_misfits(
         &mut self,
         table: &Table,
         stored: &Table,
-    ) -> Result<Vec<(usize, String, Misfit)>, Error> {
+    ) -> Result<Vec<FieldMisfit>, Error> {
         let dialect = self.connection.dialect();
-        let fields = &table.columns;
-        let names: Vec<_> = fields
-            .iter()
-            .map(|field| Name::new(&field.name, field.renamed_from.as_ref()))
-            .collect();
-        let existing: Vec<_> = stored.columns.iter().map(|column| &*column.name).collect();
-        let differs = |new: usize, old: usize| fields[new].ty != stored.columns[old].ty;
-        let sources =
-            Columns::pair_despite_conflict(&names, &existing, case_of(&existing), differs).sources;
-        let mut possible = Vec::new();
-        for (at, source) in sources.into_iter().enumerate() {
-            let Some(column) = source.map(|old| &stored.columns[old]) else { continue };
-            let misfits = dialect.misfits(&fields[at], column).into_iter();
-            let misfits = misfits.chain(narrower(dialect, &fields[at], column));
-            possible.extend(misfits.map(|misfit| (at, column.name.clone(), misfit)));
-        }
+        let possible = possible_misfits(dialect, table, stored);
         if possible.is_empty() {
             return Ok(possible);
         }
-        let tests = possible
+
+        // Each test gives NULL unless a row meets its condition.
+        let tests: Vec<_> = possible
             .iter()
-            .map(|(.., misfit)| format!("max(CASE WHEN {} THEN 1 END)", misfit.condition));
+            .map(|candidate| format!("max(CASE WHEN {} THEN 1 END)", candidate.misfit.condition))
+            .collect();
         // The join gives an empty table one row, for the conditions on defaults.
         let query = format!(
             "SELECT {} FROM (SELECT 1 AS doudou_row) AS doudou_one LEFT JOIN {} ON 1 = 1",
-            tests.collect::<Vec<_>>().join(", "),
+            tests.join(", "),
             dialect.table(&stored.full_name()),
         );
-        let found = self.connection.query("reading the rows", &query).await?.concat();
-        Ok(possible
-            .into_iter()
-            .zip(found)
-            .filter_map(|(misfit, found)| found.map(|_| misfit))
-            .collect())
+        let results = self.connection.query("reading the rows", &query).await?.concat();
+
+        let mut occurring = Vec::new();
+        for (candidate, result) in possible.into_iter().zip(results) {
+            if result.is_some() {
+                occurring.push(candidate);
+            }
+        }
+        Ok(occurring)
     }
 
     /// Adds the results of a query to a field's enum. Returns the outcome in words.
@@ -293,9 +334,10 @@ impl Scan<'_> {
     ) -> Result<&'static str, Error> {
         let query = format!("{query} ORDER BY 1 LIMIT {}", MOST_VARIANTS + 1);
         let values = self.connection.query("reading the rows", &query).await?.concat();
+
         // New variants would change the types of the enum's other columns.
         if let Type::Enum { name, labels } = &mut field.ty
-            && (name.name.is_empty() || self.uses[name] == 1)
+            && (name.name.is_empty() || self.enum_uses[name] == 1)
             && values.len() <= MOST_VARIANTS
         {
             labels.extend(values.into_iter().flatten());
@@ -306,6 +348,36 @@ impl Scan<'_> {
     }
 }
 
+/// Lists the kinds of values that the columns of `stored` can hold, but the fields of `table` can't
+/// read. It reads no rows.
+fn possible_misfits(dialect: &dyn Dialect, table: &Table, stored: &Table) -> Vec<FieldMisfit> {
+    // Find the column of each field, which may still have the field's former name.
+    let fields = &table.columns;
+    let names: Vec<_> =
+        fields.iter().map(|field| Name::new(&field.name, field.renamed_from.as_ref())).collect();
+    let existing: Vec<_> = stored.columns.iter().map(|column| &*column.name).collect();
+    let differs = |new: usize, old: usize| fields[new].ty != stored.columns[old].ty;
+    let sources =
+        Columns::pair_despite_conflict(&names, &existing, case_of(&existing), differs).sources;
+
+    let mut possible = Vec::new();
+    for (position, source) in sources.into_iter().enumerate() {
+        let Some(source) = source else { continue };
+        let field = &fields[position];
+        let column = &stored.columns[source];
+
+        let mut misfits = dialect.misfits(field, column);
+        if let Some(misfit) = narrower(dialect, field, column) {
+            misfits.push(misfit);
+        }
+        for misfit in misfits {
+            possible.push(FieldMisfit { position, column: column.name.clone(), misfit });
+        }
+    }
+    possible
+}
+
+/// Gives a field another type. A boolean default becomes the number that the column stores for it.
 fn retype(field: &mut Column, ty: Type, sql_type: Option<String>) {
     field.ty = ty;
     field.sql_type = field.sql_type.take().or(sql_type);
@@ -333,6 +405,7 @@ fn narrower(dialect: &dyn Dialect, field: &Column, stored: &Column) -> Option<Mi
                 "numbers beyond its field's range",
             )
         }
+        // A UUID has 16 bytes, or is a text: plain, with hyphens, in braces, or as a URN.
         (Type::Uuid, Type::Text | Type::Bytes) => {
             (format!("length({name}) NOT IN (16, 32, 36, 38, 45)"), "values that are no UUIDs")
         }
@@ -342,7 +415,8 @@ fn narrower(dialect: &dyn Dialect, field: &Column, stored: &Column) -> Option<Mi
     Some(Misfit::new(condition, values, Remedy::type_of(stored)))
 }
 
-/// Described columns all exist, so their case matters only if two of them differ in nothing else.
+/// Returns the rule for matching fields with these columns. Described columns all exist, so their
+/// letter case matters only if two of them differ in nothing else.
 fn case_of(names: &[&str]) -> Case {
     let keys: BTreeSet<_> = names.iter().map(|name| Case::Insensitive.key(name)).collect();
     if keys.len() == names.len() { Case::Insensitive } else { Case::Sensitive }

@@ -21,14 +21,19 @@ impl Kind {
     /// Returns the mistakes in the tables, and what this database can't hold.
     #[must_use]
     pub fn check(self, tables: &[Table]) -> Vec<Finding> {
-        let (fold, own): (fn(&str) -> String, _) = match self {
-            Self::MySql => (str::to_lowercase, limits::check(tables, limits::Rules::All)),
-            Self::Sqlite => (str::to_lowercase, limits::check(tables, limits::Rules::Meaning)),
+        let database_findings = match self {
+            Self::MySql => limits::check(tables, limits::Rules::All),
+            // SQLite uses MySQL's model of a table, but doesn't have that server's limits.
+            Self::Sqlite => limits::check(tables, limits::Rules::Meaning),
             // Only the server knows its types and functions, so the plan asks it.
-            Self::Postgres => (str::to_owned, Vec::new()),
+            Self::Postgres => Vec::new(),
         };
-        let mut found = declared::check(tables, fold);
-        found.extend(own);
+        let fold_name: fn(&str) -> String = match self {
+            Self::MySql | Self::Sqlite => str::to_lowercase,
+            Self::Postgres => str::to_owned,
+        };
+        let mut found = declared::check(tables, fold_name);
+        found.extend(database_findings);
         found
     }
 

@@ -97,10 +97,13 @@ impl Token<'_> {
     /// Splits operators and placeholders into their characters, for statements that bind nothing.
     pub fn pieces(self) -> impl Iterator<Item = Self> {
         let is_split = matches!(self.kind, Kind::Symbol | Kind::Escaped | Kind::Mark);
+        // The pattern matches every character or none, so any other token stays in one piece.
         let pieces = self.text.split_inclusive(move |_| is_split);
-        pieces.scan(self.start, move |end, text| {
-            *end += text.len();
-            Some(Self { text, start: *end - text.len(), ..self })
+        let mut end = self.start;
+        pieces.map(move |text| {
+            let start = end;
+            end += text.len();
+            Self { text, start, ..self }
         })
     }
 
@@ -125,104 +128,156 @@ pub fn code(sql: &str, syntax: Syntax) -> impl Iterator<Item = Token<'_>> {
 pub fn outermost(sql: &str, syntax: Syntax) -> impl Iterator<Item = Token<'_>> {
     let mut depth = 0;
     code(sql, syntax).filter(move |token| {
-        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-        depth == i32::from(token.is("("))
+        if token.is("(") {
+            depth += 1;
+            return depth == 1;
+        }
+        if token.is(")") {
+            depth -= 1;
+        }
+        depth == 0
     })
 }
 
 /// Splits a list at its commas, and trims the items.
 pub fn items(sql: &str, syntax: Syntax) -> Vec<&str> {
-    let commas = outermost(sql, syntax).filter(|token| token.is(",")).map(|comma| comma.start);
+    let mut items = Vec::new();
     let mut start = 0;
-    commas
-        .chain([sql.len()])
-        .map(|end| sql[std::mem::replace(&mut start, end + 1)..end].trim())
-        .collect()
+    for comma in outermost(sql, syntax).filter(|token| token.is(",")) {
+        items.push(sql[start..comma.start].trim());
+        start = comma.start + 1;
+    }
+    items.push(sql[start..].trim());
+    items
 }
 
 /// Returns all tokens with the comments. An unclosed quote or comment reaches to the end.
 pub fn with_comments(sql: &str, syntax: Syntax) -> impl Iterator<Item = Token<'_>> {
-    let mut start = 0;
+    let mut end = 0;
     let mut is_gate_open = false;
     std::iter::from_fn(move || {
-        let rest =
-            sql[start..].trim_start_matches(|c: char| c.is_ascii_whitespace() || c == '\x0b');
-        start = sql.len() - rest.len();
-        let bytes = rest.as_bytes();
-        let past = |from: usize, end: &str| {
-            rest[from..].find(end).map_or(rest.len(), |at| from + at + end.len())
-        };
-        let run = |from: usize, is_part: fn(&u8) -> bool| {
-            from + bytes[from..].iter().take_while(|byte| is_part(byte)).count()
-        };
-        let is_letter =
-            |byte: &u8| byte.is_ascii_alphanumeric() || b"_$".contains(byte) || *byte > 127;
-        let hash = syntax.has_hash_comments;
-        let dollars = syntax.has_dollar_quotes;
-        let (kind, length) = match bytes {
-            [] => return None,
-            [b'-', b'-', ..] if dollars => (Kind::Comment, run(2, |byte| !b"\n\r".contains(byte))),
-            [b'/', b'*', ..] if dollars => (Kind::Comment, nested_comment(bytes)),
-            [b'E' | b'e', b'\'', ..] if dollars => (Kind::Quoted, 1 + quoted(&bytes[1..], true)),
-            [b'$', b'0'..=b'9', ..] if syntax.marks == Marks::Numbered => {
-                (Kind::Mark, run(1, u8::is_ascii_digit))
-            }
-            [b'$', ..] if dollars && let Some(tag) = dollar_tag(rest) => {
-                (Kind::Quoted, past(tag.len(), tag))
-            }
-            [b'?', ..] if syntax.marks == Marks::Numbered => (Kind::Symbol, 1),
-            [b'?', b'?', ..] if dollars => (Kind::Escaped, 2),
-            [b'-', b'-', next @ ..] if !hash || next.first().is_none_or(|byte| *byte <= b' ') => {
-                (Kind::Comment, past(2, "\n"))
-            }
-            [b'#', ..] if hash => (Kind::Comment, past(1, "\n")),
-            [b'/', b'*', b'!', ..] | [b'/', b'*', b'M', b'!', ..] if hash => {
-                is_gate_open = true;
-                (Kind::Gate, run(past(2, "!"), u8::is_ascii_digit))
-            }
-            [b'*', b'/', ..] if std::mem::take(&mut is_gate_open) => (Kind::Gate, 2),
-            [b'/', b'*', ..] => (Kind::Comment, past(2, "*/")),
-            [b'[', ..] if syntax.has_brackets => (Kind::Quoted, past(1, "]")),
-            [b'`', ..] => (Kind::Quoted, quoted(bytes, false)),
-            [b'\'' | b'"', ..] => (Kind::Quoted, quoted(bytes, syntax.backslash_escapes)),
-            [b':' | b'@' | b'$', next, ..] if syntax.marks == Marks::Named && is_letter(next) => {
-                (Kind::Mark, run(1, is_letter))
-            }
-            [b'?', ..] if syntax.marks == Marks::Named => (Kind::Mark, run(1, u8::is_ascii_digit)),
-            [b'?', ..] => (Kind::Mark, 1),
-            [first, ..] if is_letter(first) => (Kind::Word, run(0, is_letter)),
-            [b'<' | b'>' | b'=' | b'!', ..] => (Kind::Symbol, run(1, |byte| b"<>=".contains(byte))),
-            _ => (Kind::Symbol, 1),
-        };
-        start += length;
-        Some(Token { kind, text: &rest[..length], start: start - length })
+        let rest = sql[end..].trim_start_matches(|c: char| c.is_ascii_whitespace() || c == '\x0b');
+        let start = sql.len() - rest.len();
+        let (kind, length) = first_token(rest, syntax, &mut is_gate_open)?;
+        end = start + length;
+        Some(Token { kind, text: &rest[..length], start })
     })
 }
 
+/// Returns the class and the length of the token at the start of `text`, or `None` if the text is
+/// empty. `is_gate_open` tracks whether a [`Kind::Gate`] has begun and not yet ended.
+#[inline]
+fn first_token(text: &str, syntax: Syntax, is_gate_open: &mut bool) -> Option<(Kind, usize)> {
+    let Syntax { backslash_escapes, has_hash_comments, has_brackets, has_dollar_quotes, marks } =
+        syntax;
+    let bytes = text.as_bytes();
+    Some(match bytes {
+        [] => return None,
+
+        // These arms come first, because the general ones below match the same characters.
+        [b'-', b'-', ..] if has_dollar_quotes => {
+            (Kind::Comment, end_of_run(bytes, 2, |byte| !b"\n\r".contains(byte)))
+        }
+        [b'/', b'*', ..] if has_dollar_quotes => (Kind::Comment, nested_comment_length(bytes)),
+        [b'E' | b'e', b'\'', ..] if has_dollar_quotes => {
+            (Kind::Quoted, 1 + quoted_length(&bytes[1..], true))
+        }
+        [b'$', b'0'..=b'9', ..] if marks == Marks::Numbered => {
+            (Kind::Mark, end_of_run(bytes, 1, u8::is_ascii_digit))
+        }
+        [b'$', ..] if has_dollar_quotes && let Some(tag) = dollar_tag(text) => {
+            (Kind::Quoted, end_of_next(text, tag.len(), tag))
+        }
+        [b'?', ..] if marks == Marks::Numbered => (Kind::Symbol, 1),
+        [b'?', b'?', ..] if has_dollar_quotes => (Kind::Escaped, 2),
+
+        // Comments.
+        [b'-', b'-', next @ ..]
+            if !has_hash_comments || next.first().is_none_or(|byte| *byte <= b' ') =>
+        {
+            (Kind::Comment, end_of_next(text, 2, "\n"))
+        }
+        [b'#', ..] if has_hash_comments => (Kind::Comment, end_of_next(text, 1, "\n")),
+        [b'/', b'*', b'!', ..] | [b'/', b'*', b'M', b'!', ..] if has_hash_comments => {
+            *is_gate_open = true;
+            // A version may follow the `!`, as in `/*!80023`.
+            let version_start = end_of_next(text, 2, "!");
+            (Kind::Gate, end_of_run(bytes, version_start, u8::is_ascii_digit))
+        }
+        [b'*', b'/', ..] if *is_gate_open => {
+            *is_gate_open = false;
+            (Kind::Gate, 2)
+        }
+        [b'/', b'*', ..] => (Kind::Comment, end_of_next(text, 2, "*/")),
+
+        // Quoted names and strings.
+        [b'[', ..] if has_brackets => (Kind::Quoted, end_of_next(text, 1, "]")),
+        [b'`', ..] => (Kind::Quoted, quoted_length(bytes, false)),
+        [b'\'' | b'"', ..] => (Kind::Quoted, quoted_length(bytes, backslash_escapes)),
+
+        // Placeholders.
+        [b':' | b'@' | b'$', next, ..] if marks == Marks::Named && is_word_byte(next) => {
+            (Kind::Mark, end_of_run(bytes, 1, is_word_byte))
+        }
+        [b'?', ..] if marks == Marks::Named => {
+            (Kind::Mark, end_of_run(bytes, 1, u8::is_ascii_digit))
+        }
+        [b'?', ..] => (Kind::Mark, 1),
+
+        [first, ..] if is_word_byte(first) => (Kind::Word, end_of_run(bytes, 0, is_word_byte)),
+        [b'<' | b'>' | b'=' | b'!', ..] => {
+            (Kind::Symbol, end_of_run(bytes, 1, |byte| b"<>=".contains(byte)))
+        }
+        _ => (Kind::Symbol, 1),
+    })
+}
+
+/// Returns the offset after the first `delimiter` from `from` on, or else the end of the text.
+fn end_of_next(text: &str, from: usize, delimiter: &str) -> usize {
+    text[from..].find(delimiter).map_or(text.len(), |at| from + at + delimiter.len())
+}
+
+/// Returns the offset after the bytes from `from` on that `is_part` accepts.
+fn end_of_run(bytes: &[u8], from: usize, is_part: impl Fn(&u8) -> bool) -> usize {
+    from + bytes[from..].iter().take_while(|byte| is_part(byte)).count()
+}
+
+#[inline]
+fn is_word_byte(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"_$".contains(byte) || !byte.is_ascii()
+}
+
 /// Returns the length of a quoted token. A doubled quote stands for itself.
-fn quoted(bytes: &[u8], backslash_escapes: bool) -> usize {
+fn quoted_length(bytes: &[u8], backslash_escapes: bool) -> usize {
+    let quote = bytes[0];
     let mut at = 1;
     while let Some(&byte) = bytes.get(at) {
-        let is_doubled = bytes.get(at + 1) == Some(&byte);
-        match byte {
-            _ if byte == bytes[0] && !is_doubled => return at + 1,
-            _ if byte == bytes[0] || byte == b'\\' && backslash_escapes => at += 2,
-            _ => at += 1,
+        if byte == quote && bytes.get(at + 1) != Some(&quote) {
+            return at + 1;
         }
+        let escapes_next = byte == quote || (byte == b'\\' && backslash_escapes);
+        at += if escapes_next { 2 } else { 1 };
     }
     bytes.len()
 }
 
-fn nested_comment(bytes: &[u8]) -> usize {
+/// Returns the length of a block comment that may contain others.
+fn nested_comment_length(bytes: &[u8]) -> usize {
     let mut at = 2;
     let mut depth = 1;
     while depth > 0 {
-        (at, depth) = match &bytes[at..] {
+        match &bytes[at..] {
             [] => break,
-            [b'/', b'*', ..] => (at + 2, depth + 1),
-            [b'*', b'/', ..] => (at + 2, depth - 1),
-            _ => (at + 1, depth),
-        };
+            [b'/', b'*', ..] => {
+                depth += 1;
+                at += 2;
+            }
+            [b'*', b'/', ..] => {
+                depth -= 1;
+                at += 2;
+            }
+            _ => at += 1,
+        }
     }
     at
 }

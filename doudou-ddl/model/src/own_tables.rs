@@ -5,7 +5,7 @@ use crate::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, SUBSCRIPTION
 /// The `line` of an event whose tenant was deleted. Readers skip it.
 pub const ERASED_LINE: &str = "erased";
 
-/// Escapes all other characters of JSON than ASCII, as the column `context` stores it.
+/// Escapes every non-ASCII character of a JSON text. The column `context` stores this form.
 #[must_use]
 pub fn ascii_json(json: &str) -> String {
     let mut ascii = String::new();
@@ -23,9 +23,13 @@ pub fn ascii_json(json: &str) -> String {
 pub struct Table {
     /// It must be in `names::PREFIXED`.
     pub name: &'static str,
-    /// `{name}` is the type of up to 190 characters, and `{text}` that of any text. `{key}` is like
-    /// `{name}`, for values that are compared byte by byte and never read. `{place}` is a column
-    /// of that name that numbers the rows, and `{id}` a primary key that does.
+    /// The column definitions, with placeholders for the SQL that differs between databases:
+    ///
+    /// - `{name}`: the type of a text of up to 190 characters.
+    /// - `{text}`: the type of any text.
+    /// - `{key}`: like `{name}`, for values that are compared byte by byte and never read.
+    /// - `{place}`: a column called `place` that numbers the rows.
+    /// - `{id}`: a primary key that numbers the rows.
     pub columns: &'static str,
     /// Its indexes, except the primary key.
     pub indexes: &'static [Index],
@@ -40,7 +44,7 @@ pub struct Index {
     pub columns: &'static str,
     /// Whether it is unique.
     pub is_unique: bool,
-    /// The rows that it needs, for the databases that have partial indexes.
+    /// The condition for the rows to index, on the databases that have partial indexes.
     pub condition: Option<&'static str>,
 }
 

@@ -13,39 +13,55 @@ const MAX_THREADS: usize = 8;
 
 /// Applies `work` to each item and returns the results in the order of the items.
 pub fn map<'a, T: Sync, R: Send>(items: &'a [T], work: impl Fn(&'a T) -> R + Sync) -> Vec<R> {
-    let wanted = MAX_THREADS.min(items.len() / BATCH);
-    if wanted < 2 {
+    let max_threads = MAX_THREADS.min(items.len() / BATCH);
+    if max_threads < 2 {
         return items.iter().map(&work).collect();
     }
-    let mut batches = Vec::new();
-    batches.resize_with(items.len().div_ceil(BATCH), Mutex::default);
-    spread(wanted, batches.len(), &|number| {
+
+    // Each batch has its own slot, so the order doesn't depend on which thread finishes first.
+    let mut slots: Vec<Mutex<Option<Vec<R>>>> = Vec::new();
+    slots.resize_with(items.len().div_ceil(BATCH), Mutex::default);
+    spread(max_threads, slots.len(), &|number| {
         let batch = &items[number * BATCH..items.len().min((number + 1) * BATCH)];
         let results: Vec<R> = batch.iter().map(&work).collect();
-        *batches[number].lock().unwrap_or_else(PoisonError::into_inner) = Some(results);
+        *slots[number].lock().unwrap_or_else(PoisonError::into_inner) = Some(results);
     });
-    let mut all = Vec::with_capacity(items.len());
-    for results in &mut batches {
-        if let Some(results) = results.get_mut().unwrap_or_else(PoisonError::into_inner) {
-            all.append(results);
+
+    let mut all_results = Vec::with_capacity(items.len());
+    for slot in &mut slots {
+        if let Some(results) = slot.get_mut().unwrap_or_else(PoisonError::into_inner) {
+            all_results.append(results);
         }
     }
-    all
+    all_results
 }
 
-/// Calls `work` with each number below `count`, on at most `wanted` threads. It isn't generic, so
-/// that the code for threads is compiled once.
-fn spread(wanted: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
-    let threads = thread::available_parallelism().map_or(1, |cores| wanted.min(cores.get()));
+/// Calls `work` with each number below `count`, on at most `max_threads` threads. It isn't generic,
+/// so that the code for threads is compiled once.
+fn spread(max_threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
+    let threads = thread::available_parallelism().map_or(1, |cores| max_threads.min(cores.get()));
     let next = AtomicUsize::new(0);
-    let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|number| *number < count);
-    let run = || std::iter::from_fn(take).for_each(work);
+    let work_until_done = || {
+        loop {
+            let number = next.fetch_add(1, Ordering::Relaxed);
+            if number >= count {
+                break;
+            }
+            work(number);
+        }
+    };
+
     thread::scope(|scope| {
-        // If a thread can't be started, the others take its share.
-        let start =
-            |_| thread::Builder::new().stack_size(stack::BYTES).spawn_scoped(scope, run).ok();
-        let workers: Vec<_> = (1..threads).filter_map(start).collect();
-        run();
+        // The calling thread works too, so one thread fewer is started.
+        let mut workers = Vec::new();
+        for _ in 1..threads {
+            let builder = thread::Builder::new().stack_size(stack::BYTES);
+            // If a thread can't be started, the others take its share.
+            if let Ok(worker) = builder.spawn_scoped(scope, work_until_done) {
+                workers.push(worker);
+            }
+        }
+        work_until_done();
         for worker in workers {
             worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         }

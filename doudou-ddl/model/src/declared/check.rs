@@ -8,24 +8,28 @@ use crate::parallel;
 /// Checks the tables. `fold` gives the form in which the database compares the names in a table.
 pub(crate) fn check(tables: &[Table], fold: fn(&str) -> String) -> Vec<Finding> {
     let mut found = Vec::new();
-    table_names(tables, &mut found);
+    check_table_names(tables, &mut found);
+
     let placed: Vec<_> =
         tables.iter().enumerate().map(|(at, table)| (table, Place::table(at))).collect();
-    let within = parallel::map(&placed, |&(table, place)| {
-        let mut found = Vec::new();
-        column_names(table, place, fold, &mut found);
-        key_names(table, place, fold, &mut found);
-        for (at, column) in table.columns.iter().enumerate() {
-            values(table, column, place.of(Part::Column(at)), &mut found);
-        }
-        primary_key(table, place, &mut found);
-        found
-    });
-    found.extend(within.into_iter().flatten());
+    let found_by_table = parallel::map(&placed, |&(table, place)| check_table(table, place, fold));
+    found.extend(found_by_table.into_iter().flatten());
     found
 }
 
-fn table_names(tables: &[Table], found: &mut Vec<Finding>) {
+fn check_table(table: &Table, place: Place, fold: fn(&str) -> String) -> Vec<Finding> {
+    let mut found = Vec::new();
+    check_column_names(table, place, fold, &mut found);
+    check_key_names(table, place, fold, &mut found);
+    for (at, column) in table.columns.iter().enumerate() {
+        check_values(table, column, place.of(Part::Column(at)), &mut found);
+    }
+    check_primary_key(table, place, &mut found);
+    found
+}
+
+/// Checks that no two tables share a name or a previous name.
+fn check_table_names(tables: &[Table], found: &mut Vec<Finding>) {
     let mut names = HashMap::new();
     let mut renamed = HashMap::new();
     for (at, table) in tables.iter().enumerate() {
@@ -38,16 +42,26 @@ fn table_names(tables: &[Table], found: &mut Vec<Finding>) {
                     .help("rename one of them, or give it a table with `#[dd(name = \"…\")]`"),
             );
         }
-        let (Some(from), place) = (&table.renamed_from, place.at("rename_from")) else { continue };
+
+        let Some(from) = &table.renamed_from else { continue };
+        let place = place.at("rename_from");
         if let Some(first) = renamed.insert((&table.namespace, from), place) {
             let message = format!("two tables can't both be renamed from `{from}`");
             found.push(Finding::error(place, message).also(first, "the first"));
         }
-        found.extend((from == name).then(|| same_as_before(place, from)));
+        if from == name {
+            found.push(renamed_to_itself(place, from));
+        }
     }
 }
 
-fn column_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &mut Vec<Finding>) {
+/// Checks that no two columns of a table share a name or a previous name.
+fn check_column_names(
+    table: &Table,
+    place: Place,
+    fold: fn(&str) -> String,
+    found: &mut Vec<Finding>,
+) {
     let mut names = HashMap::with_capacity(table.columns.len());
     let mut renamed = HashMap::new();
     for (at, Column { name, renamed_from, .. }) in table.columns.iter().enumerate() {
@@ -62,8 +76,12 @@ fn column_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &m
                 twice(place, first, format!("two fields declare the column `{name}`")).help(help),
             );
         }
-        let (Some(from), place) = (renamed_from, place.at("rename_from")) else { continue };
-        found.extend((from == name).then(|| same_as_before(place, from)));
+
+        let Some(from) = renamed_from else { continue };
+        let place = place.at("rename_from");
+        if from == name {
+            found.push(renamed_to_itself(place, from));
+        }
         if let Some(first) = renamed.insert(fold(from), place) {
             let message = format!("two columns can't both be renamed from `{from}`");
             found.push(Finding::error(place, message).also(first, "the first"));
@@ -71,21 +89,34 @@ fn column_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &m
     }
 }
 
-fn key_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &mut Vec<Finding>) {
-    let indexes = table.keys().enumerate().filter(|(_, index)| index.kind != IndexKind::Primary);
-    let indexes = indexes.map(|(at, index)| ("indexes", Part::Index(at), &index.name));
-    let keys = table.foreign_keys.iter().enumerate();
-    let keys = keys.map(|(at, key)| ("foreign keys", Part::ForeignKey(at), &key.name));
-    let checks = table.checks.iter().enumerate();
-    let checks =
-        checks.filter_map(|(at, check)| Some(("checks", Part::Check(at), check.name.as_ref()?)));
+/// Checks that no two indexes, no two foreign keys and no two checks of a table share a name.
+fn check_key_names(
+    table: &Table,
+    place: Place,
+    fold: fn(&str) -> String,
+    found: &mut Vec<Finding>,
+) {
     let mut names = HashMap::new();
-    for (what, part, name) in indexes.chain(keys).chain(checks) {
+    let mut claim_name = |what: &'static str, part: Part, name: &str| {
         let place = place.of(part).at("name");
         let first = *names.entry((what, fold(name))).or_insert(place);
         if first != place {
             let message = format!("two {what} of a table are called `{name}`");
             found.push(twice(place, first, message).help("rename one of them"));
+        }
+    };
+
+    for (at, index) in table.keys().enumerate() {
+        if index.kind != IndexKind::Primary {
+            claim_name("indexes", Part::Index(at), &index.name);
+        }
+    }
+    for (at, key) in table.foreign_keys.iter().enumerate() {
+        claim_name("foreign keys", Part::ForeignKey(at), &key.name);
+    }
+    for (at, check) in table.checks.iter().enumerate() {
+        if let Some(name) = &check.name {
+            claim_name("checks", Part::Check(at), name);
         }
     }
 }
@@ -94,13 +125,13 @@ fn twice(second: Place, first: Place, message: String) -> Finding {
     Finding::error(second, message).label("the second").also(first, "the first")
 }
 
-fn same_as_before(place: Place, name: &str) -> Finding {
+fn renamed_to_itself(place: Place, name: &str) -> Finding {
     Finding::error(place, format!("`{name}` is already the current name"))
         .help("remove `rename_from`")
 }
 
 /// Checks the attributes that give a column its values.
-fn values(table: &Table, column: &Column, place: Place, found: &mut Vec<Finding>) {
+fn check_values(table: &Table, column: &Column, place: Place, found: &mut Vec<Finding>) {
     let name = &column.name;
     let is_auto = column.auto.is_some();
     let has_default = column.has_default();
@@ -150,16 +181,20 @@ impl Finding {
 
 /// Whether SQL is a single word that is neither a value, a function nor a column.
 fn is_bare_word(sql: &str, table: &Table) -> bool {
-    const WORDS: [&str; 7] =
+    const KEYWORDS: [&str; 7] =
         ["null", "true", "false", "user", "session_user", "localtime", "localtimestamp"];
     let word = sql.to_lowercase();
-    word.starts_with(char::is_alphabetic)
-        && word.chars().all(|c| c.is_alphanumeric() || c == '_')
-        && !(WORDS.contains(&&*word) || word.starts_with("current_") || word.starts_with("utc_"))
+    let is_one_word = word.starts_with(char::is_alphabetic)
+        && word.chars().all(|c| c.is_alphanumeric() || c == '_');
+    let is_keyword =
+        KEYWORDS.contains(&&*word) || word.starts_with("current_") || word.starts_with("utc_");
+    is_one_word
+        && !is_keyword
         && table.columns.iter().all(|column| column.name.to_lowercase() != word)
 }
 
-fn primary_key(table: &Table, place: Place, found: &mut Vec<Finding>) {
+/// Checks that no column of the primary key is nullable.
+fn check_primary_key(table: &Table, place: Place, found: &mut Vec<Finding>) {
     for (at, part) in table.primary_key.iter().flat_map(|key| &key.parts).enumerate() {
         if let IndexKey::Column(name) = &part.key
             && table.column(name).is_some_and(|column| column.nullable)

@@ -77,7 +77,9 @@ impl Column {
         for label in stored {
             let rename = self.renamed_labels.iter().find(|(old, _)| old == label);
             let label = rename.map_or(label, |(_, new)| new);
-            labels.extend((!labels.contains(label)).then(|| label.clone()));
+            if !labels.contains(label) {
+                labels.push(label.clone());
+            }
         }
         labels
     }
@@ -92,6 +94,7 @@ impl Column {
     #[must_use]
     pub fn defaults_to_now(&self) -> bool {
         let Some(DefaultValue::Sql(sql)) = &self.default else { return false };
+        // Remove the precision, as in `now(6)`.
         let name = sql.trim_end_matches(|character: char| {
             character.is_ascii_digit() || "() ".contains(character)
         });
@@ -110,10 +113,17 @@ impl Column {
         if sql.parse::<f64>().is_ok() {
             return Some(sql.clone());
         }
+
         let text = sql.strip_prefix('\'')?.strip_suffix('\'')?;
-        let is_simple = !text.replace("''", "").contains(['\'', '\\']);
-        (is_simple && !matches!(self.ty, Bool | Bytes | Duration | Instant | List(_) | Native))
-            .then(|| text.replace("''", "'"))
+        // A quote that isn't doubled ends a literal, as in `'a' || 'b'`. Databases differ on whether
+        // a backslash escapes.
+        if text.replace("''", "").contains(['\'', '\\']) {
+            return None;
+        }
+        if matches!(self.ty, Bool | Bytes | Duration | Instant | List(_) | Native) {
+            return None;
+        }
+        Some(text.replace("''", "'"))
     }
 
     /// Whether it has no default, or one that the ORM can write: a literal or the current time.

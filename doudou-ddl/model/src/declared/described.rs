@@ -5,8 +5,9 @@ use crate::Program;
 
 /// The tables of a database as declarations.
 ///
-/// Whatever an existing struct declares in a way that means the same keeps that spelling, so that a
-/// difference between a struct and its description needs an edit. All else has the fewest attributes.
+/// If an existing struct declares a property in an equivalent way, the description keeps that
+/// spelling. So a struct differs from its description only where it needs an edit. All other
+/// properties are described with the fewest attributes.
 #[derive(Debug, Clone, Default)]
 pub struct Described {
     /// The tables.
@@ -68,20 +69,32 @@ impl Table {
     /// fields. The indexes of the struct come first, then those of the fields in order.
     #[must_use]
     pub fn first_index_on_field(&self) -> usize {
-        let mut last = usize::MAX;
-        let on_fields = self.indexes.iter().rev().take_while(|index| {
-            let [IndexPart { key: IndexKey::Column(name), .. }] = &*index.parts else {
-                return false;
-            };
-            // The attributes of one field would merge unless both have names.
-            let merges = |other: &&Index| other.is_like(index);
-            if self.indexes.iter().filter(merges).count() > usize::from(!index.is_named) {
-                return false;
+        // Go backwards for as long as the indexes are in the order of their fields.
+        let mut first = self.indexes.len();
+        let mut later_field = usize::MAX;
+        for index in self.indexes.iter().rev() {
+            let Some(field) = self.field_that_can_declare(index) else { break };
+            if field > later_field {
+                break;
             }
-            let at = self.columns.iter().position(|column| column.name == *name);
-            at.is_some_and(|at| at <= std::mem::replace(&mut last, at))
-        });
-        self.indexes.len() - on_fields.count()
+            later_field = field;
+            first -= 1;
+        }
+        first
+    }
+
+    /// Returns the position of the field on which one of the table's indexes can be declared.
+    fn field_that_can_declare(&self, index: &Index) -> Option<usize> {
+        let [IndexPart { key: IndexKey::Column(name), .. }] = &*index.parts else { return None };
+
+        // The attributes of one field would merge unless both have names. An unnamed index is like
+        // itself, which doesn't count.
+        let alike = self.indexes.iter().filter(|other| other.is_like(index)).count();
+        let itself = usize::from(!index.is_named);
+        if alike > itself {
+            return None;
+        }
+        self.columns.iter().position(|column| column.name == *name)
     }
 }
 

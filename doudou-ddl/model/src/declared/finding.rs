@@ -61,7 +61,8 @@ pub struct Finding {
     pub also: Option<(Place, &'static str)>,
     /// The suggested fix.
     pub help: Option<String>,
-    /// The table in which a key is missed. An unreadable attribute there may have declared it.
+    /// The position of the table that lacks a key, if that is the mistake. An unreadable attribute
+    /// of that table may have declared the key.
     pub misses_key_of: Option<usize>,
 }
 

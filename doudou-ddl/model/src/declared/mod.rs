@@ -35,7 +35,9 @@ pub struct TableName {
 impl fmt::Display for TableName {
     /// Writes `name` or `namespace.name`, without quotes.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.namespace.iter().try_for_each(|namespace| write!(f, "{namespace}."))?;
+        if let Some(namespace) = &self.namespace {
+            write!(f, "{namespace}.")?;
+        }
         f.write_str(&self.name)
     }
 }
@@ -111,23 +113,22 @@ impl Table {
     /// Whether the foreign key `wider` is `key` with the tenant in front.
     #[must_use]
     pub fn is_key_with_tenant(&self, wider: &ForeignKey, key: &ForeignKey) -> bool {
+        let Some(tenant) = self.tenant() else { return false };
         wider.parent == key.parent
-            && self.tenant().is_some_and(|tenant| {
-                wider.columns.split_first() == Some((&tenant.name, &key.columns))
-            })
+            && wider.columns.split_first() == Some((&tenant.name, &key.columns))
     }
 
     /// Whether its tenant is a text, and no collation makes MySQL tell `a` from `A` in it.
     #[must_use]
     pub fn may_confuse_tenants(&self) -> bool {
-        self.tenant().is_some_and(|column| {
-            let collation = column
-                .collation
-                .as_ref()
-                .or(self.collation.as_ref().filter(|_| column.charset.is_none()));
-            column.ty == Type::Text
-                && !collation.is_some_and(|name| name.to_lowercase().ends_with("_bin"))
-        })
+        let Some(tenant) = self.tenant() else { return false };
+        // A column with its own charset doesn't inherit the table's collation.
+        let collation = match (&tenant.collation, &tenant.charset) {
+            (None, None) => self.collation.as_ref(),
+            (stated, _) => stated.as_ref(),
+        };
+        let is_binary = collation.is_some_and(|name| name.to_lowercase().ends_with("_bin"));
+        tenant.ty == Type::Text && !is_binary
     }
 
     /// Returns the column with exactly this name.
@@ -151,12 +152,15 @@ impl Table {
     #[must_use]
     pub fn has_uuid_key(&self) -> bool {
         let [name] = self.key_columns().collect::<Vec<_>>()[..] else { return false };
+        let is_uuid = self.column(name).is_some_and(|column| column.ty == Type::Uuid);
+        if !is_uuid {
+            return false;
+        }
+
+        // If the UUID refers to a row, a second foreign key must keep that row within the tenant.
         let keys = &self.foreign_keys;
-        self.column(name).is_some_and(|column| column.ty == Type::Uuid)
-            && keys
-                .iter()
-                .filter(|key| key.columns == [name])
-                .all(|key| keys.iter().any(|wider| self.is_key_with_tenant(wider, key)))
+        let mut keys_of_uuid = keys.iter().filter(|key| key.columns == [name]);
+        keys_of_uuid.all(|key| keys.iter().any(|wider| self.is_key_with_tenant(wider, key)))
     }
 
     /// Returns the name with its namespace.

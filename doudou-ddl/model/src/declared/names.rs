@@ -99,11 +99,12 @@ pub fn with_suffix(stem: &str, suffix: &str) -> String {
 }
 
 /// Returns the names for an index, best first: `a_idx`, `a_fulltext_idx`, and `a_<hash>_idx`. The
-/// last one always fits. A part is its key, its prefix length and whether it descends.
+/// last one always fits. A part is its key, its prefix length and whether it descends. `options` is
+/// any further text that tells the index from others; only the hash uses it.
 pub(crate) fn of_index<'a>(
     kind: IndexKind,
     parts: impl Iterator<Item = (&'a IndexKey, Option<u32>, bool)> + Clone,
-    more: Option<&str>,
+    options: Option<&str>,
 ) -> [String; 3] {
     let kind = match kind {
         IndexKind::Primary | IndexKind::Unique => "unique",
@@ -115,12 +116,14 @@ pub(crate) fn of_index<'a>(
         IndexKey::Column(name) => Some(&**name),
         IndexKey::Expression(_) => None,
     });
-    let parts =
-        parts.map(|(IndexKey::Column(key) | IndexKey::Expression(key), prefix, descends)| {
-            format!("{key} {} {descends}", prefix.unwrap_or(0))
-        });
-    let parts: Vec<String> = parts.collect();
-    let hash = hash(parts.iter().map(String::as_str).chain([kind]).chain(more));
+
+    let mut part_texts = Vec::new();
+    for (key, prefix, descends) in parts {
+        let (IndexKey::Column(key) | IndexKey::Expression(key)) = key;
+        part_texts.push(format!("{key} {} {descends}", prefix.unwrap_or(0)));
+    }
+    let hash = hash(part_texts.iter().map(String::as_str).chain([kind]).chain(options));
+
     let stem: String = columns.clone().flat_map(|column| [column, "_"]).collect();
     [
         index_name(columns.clone()),
@@ -134,11 +137,19 @@ impl Index {
     /// differs between different indexes.
     #[must_use]
     pub fn default_names(&self) -> [String; 3] {
-        let options = self.parts.iter().flat_map(|part| part.collation.iter().chain(&part.ops));
-        let more = options.chain(&self.include).chain(&self.condition).map(String::as_str);
-        let more: String = more.chain(self.special_method()).collect();
+        let mut options = String::new();
+        for part in &self.parts {
+            options.extend(part.collation.as_deref());
+            options.extend(part.ops.as_deref());
+        }
+        options.extend(self.include.iter().map(String::as_str));
+        options.extend(self.condition.as_deref());
+        options.extend(self.special_method());
+        // Even an empty text would change the hash.
+        let options = if options.is_empty() { None } else { Some(options.as_str()) };
+
         let parts = self.parts.iter().map(|part| (&part.key, part.prefix, part.descending));
-        of_index(self.kind, parts, Some(&*more).filter(|more| !more.is_empty()))
+        of_index(self.kind, parts, options)
     }
 }
 

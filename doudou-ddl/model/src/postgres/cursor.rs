@@ -21,7 +21,10 @@ impl<'a> Cursor<'a> {
 
     /// Returns the text from the first token to the last.
     pub fn text(self) -> &'a str {
-        self.rest.first().zip(self.rest.last()).map_or("", |(a, z)| &self.sql[a.start..z.end])
+        match (self.rest.first(), self.rest.last()) {
+            (Some(first), Some(last)) => &self.sql[first.start..last.end],
+            _ => "",
+        }
     }
 
     /// Whether this token comes next.
@@ -33,7 +36,9 @@ impl<'a> Cursor<'a> {
     pub fn eat(&mut self, keywords: &[&str]) -> bool {
         let found = self.rest.len() >= keywords.len()
             && keywords.iter().zip(self.rest).all(|(word, spanned)| spanned.token.is_word(word));
-        self.take(if found { keywords.len() } else { 0 });
+        if found {
+            self.take(keywords.len());
+        }
         found
     }
 
@@ -54,12 +59,13 @@ impl<'a> Cursor<'a> {
 
     /// Takes a pair of brackets, and returns its content.
     pub fn group(&mut self) -> Option<Self> {
-        self.is_at(&Token::Symbol('(')).then(|| {
-            self.take(1);
-            let inside = self.until(|token| *token == Token::Symbol(')'));
-            self.take(1);
-            inside
-        })
+        if !self.is_at(&Token::Symbol('(')) {
+            return None;
+        }
+        self.take(1);
+        let inside = self.until(|token| *token == Token::Symbol(')'));
+        self.take(1);
+        Some(inside)
     }
 
     /// Takes a name with or without its namespace.
@@ -86,7 +92,10 @@ impl<'a> Cursor<'a> {
     /// Removes the brackets that enclose all tokens.
     pub fn without_brackets(self) -> Self {
         let mut after = self;
-        after.group().filter(|_| after.rest.is_empty()).map_or(self, Self::without_brackets)
+        match after.group() {
+            Some(inside) if after.rest.is_empty() => inside.without_brackets(),
+            _ => self,
+        }
     }
 }
 

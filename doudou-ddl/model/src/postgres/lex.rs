@@ -54,8 +54,10 @@ pub fn tokens(sql: &str) -> Vec<Spanned<'_>> {
 /// Returns the content of a string or a name, which may lack its closing quote.
 fn unquote(quoted: &str) -> String {
     let quoted = quoted.trim_start_matches(['e', 'E']);
-    let tag = quoted.strip_prefix('$').and_then(|rest| rest.find('$'));
-    let (quote, rest) = quoted.split_at(tag.map_or(1, |length| length + 2));
+    // The quote is one character, or a tag between two dollar signs.
+    let tag_length = quoted.strip_prefix('$').and_then(|rest| rest.find('$'));
+    let quote_length = tag_length.map_or(1, |length| length + 2);
+    let (quote, rest) = quoted.split_at(quote_length);
     rest.strip_suffix(quote).unwrap_or(rest).replace(&quote.repeat(2), quote)
 }
 

@@ -45,14 +45,20 @@ pub fn clip(name: &str) -> &str {
 /// Returns `table_columns_label`, shortening the longer of the first two as the server does.
 #[must_use]
 pub fn conventional(table: &str, columns: &str, label: &str) -> String {
-    let room = LONGEST - label.len() - if columns.is_empty() { 1 } else { 2 };
-    let mut first = table.len();
-    let mut second = columns.len();
-    while first + second > room {
-        *(if first > second { &mut first } else { &mut second }) -= 1;
+    let underscores = if columns.is_empty() { 1 } else { 2 };
+    let room = LONGEST - label.len() - underscores;
+    let mut table_length = table.len();
+    let mut columns_length = columns.len();
+    while table_length + columns_length > room {
+        if table_length > columns_length {
+            table_length -= 1;
+        } else {
+            columns_length -= 1;
+        }
     }
-    let table = &table[..table.floor_char_boundary(first)];
-    match &columns[..columns.floor_char_boundary(second)] {
+
+    let table = &table[..table.floor_char_boundary(table_length)];
+    match &columns[..columns.floor_char_boundary(columns_length)] {
         "" => format!("{table}_{label}"),
         columns => format!("{table}_{columns}_{label}"),
     }
@@ -83,6 +89,7 @@ impl<'a> Key<'a> {
             .chain(table.checks.iter().map(Self::Check))
     }
 
+    /// Returns the name that the struct states, cut as the server cuts it.
     fn stated(self) -> Option<&'a str> {
         match self {
             Self::Index(index) => index.is_named.then_some(&*index.name),
@@ -145,61 +152,87 @@ pub fn of_keys_beside<'a>(
     home: Option<&'a str>,
     others: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Vec<Vec<String>> {
-    // The tables and the stated index names of each namespace, with the number of their uses.
-    let mut relations: HashMap<(Option<&str>, String), usize> =
+    let mut relations: Relations<'a> =
         others.into_iter().map(|(namespace, name)| ((Some(namespace), name.into()), 1)).collect();
+
+    // Count all stated names first, so that a shared name changes in each table that states it.
     for table in tables {
-        let indexes = table.primary_key.iter().chain(&table.indexes);
-        let others = table.exclusions.iter().map(|exclusion| &exclusion.name).chain([&table.name]);
-        let stated = indexes.filter_map(|index| Key::Index(index).stated());
-        for name in stated.chain(others.map(|name| clip(name))) {
-            *relations
-                .entry((table.namespace.as_deref().or(home), name.to_owned()))
-                .or_default() += 1;
+        let namespace = table.namespace.as_deref().or(home);
+        let indexes = table.keys().filter_map(|index| Key::Index(index).stated());
+        let exclusions = table.exclusions.iter().map(|exclusion| clip(&exclusion.name));
+        for name in indexes.chain(exclusions).chain([clip(&table.name)]) {
+            *relations.entry((namespace, name.to_owned())).or_default() += 1;
         }
     }
-    let mut all = Vec::with_capacity(tables.len());
+
+    let mut names_by_table = Vec::with_capacity(tables.len());
     for table in tables {
-        let mut own: HashSet<_> =
-            Key::all(table).filter_map(Key::stated).map(str::to_owned).collect();
-        let relation = |name: &str| (table.namespace.as_deref().or(home), name.to_owned());
-        let mut name = |key: Key<'_>| {
-            let is_index = matches!(key, Key::Index(_));
-            if let Some(name) = key.stated()
-                && !(is_index && relations[&relation(name)] > 1)
-            {
-                return name.to_owned();
+        let namespace = table.namespace.as_deref().or(home);
+        names_by_table.push(name_keys(table, namespace, &mut relations));
+    }
+    names_by_table
+}
+
+/// The number of uses of each name of a table or an index, by namespace and name. Tables and indexes
+/// share the names of their namespace.
+type Relations<'a> = HashMap<(Option<&'a str>, String), usize>;
+
+/// Returns the names of one table's keys and exclusions, and adds the names that it chooses for
+/// indexes to `relations`.
+fn name_keys<'a>(
+    table: &Table,
+    namespace: Option<&'a str>,
+    relations: &mut Relations<'a>,
+) -> Vec<String> {
+    let relation = |name: &str| (namespace, name.to_owned());
+    let mut taken_in_table: HashSet<_> =
+        Key::all(table).filter_map(Key::stated).map(str::to_owned).collect();
+    let mut names = Vec::new();
+
+    for key in Key::all(table) {
+        // Only an index needs a name that is unique beyond its table.
+        let is_index = matches!(key, Key::Index(_));
+        if let Some(stated) = key.stated() {
+            let is_shared = is_index && relations[&relation(stated)] > 1;
+            if !is_shared {
+                names.push(stated.to_owned());
+                continue;
             }
-            let is_taken = |name: &str| {
-                own.contains(name) || is_index && relations.contains_key(&relation(name))
-            };
-            let name = key.candidates(&table.name).find(|candidate| !is_taken(candidate));
-            let name = name.unwrap_or_default();
-            if is_index {
-                relations.insert(relation(&name), 1);
-            }
-            own.insert(name.clone());
-            name
+        }
+
+        let is_taken = |name: &str| {
+            taken_in_table.contains(name) || (is_index && relations.contains_key(&relation(name)))
         };
-        let mut names: Vec<_> = Key::all(table).map(&mut name).collect();
-        for stated in table.exclusions.iter().map(|exclusion| clip(&exclusion.name)) {
-            let is_shared = relations[&relation(stated)] > 1;
-            names.push(if is_shared { with_table(stated, &table.name, 0) } else { stated.into() });
+        // The candidates never end, so one is free.
+        let name = key.candidates(&table.name).find(|candidate| !is_taken(candidate));
+        let name = name.unwrap_or_default();
+        if is_index {
+            relations.insert(relation(&name), 1);
         }
-        all.push(names);
+        taken_in_table.insert(name.clone());
+        names.push(name);
     }
-    all
+
+    for stated in table.exclusions.iter().map(|exclusion| clip(&exclusion.name)) {
+        let is_shared = relations[&relation(stated)] > 1;
+        names.push(if is_shared { with_table(stated, &table.name, 0) } else { stated.into() });
+    }
+    names
 }
 
 /// Returns the key of `table` that has `name` in the database, as in an error of the server.
 #[must_use]
 pub fn key_named<'a>(table: &'a Table, name: &str) -> Option<Key<'a>> {
-    let alone = of_keys(std::slice::from_ref(table)).concat();
-    let found = Key::all(table).zip(alone).find(|(_, own)| own == name).map(|(key, _)| key);
+    let names_without_other_tables = of_keys(std::slice::from_ref(table)).concat();
+    for (key, own_name) in Key::all(table).zip(names_without_other_tables) {
+        if own_name == name {
+            return Some(key);
+        }
+    }
+
     // Another table may have taken the first names.
-    let could_have =
-        |key: &Key<'_>| key.candidates(&table.name).take(10).any(|candidate| candidate == name);
-    found.or_else(|| Key::all(table).find(could_have))
+    Key::all(table)
+        .find(|key| key.candidates(&table.name).take(10).any(|candidate| candidate == name))
 }
 
 #[cfg(test)]

@@ -14,6 +14,12 @@ use crate::declared::{Index, IndexKey, IndexKind, IndexPart, Table};
 /// The text search configuration that has no stems and no stop words.
 const SIMPLE: &str = "simple";
 
+/// The most bytes of a row's texts that are indexed if the index [splits words](splits_words).
+const MAX_SPLIT_BYTES: u32 = 500_000;
+
+/// The most characters of a row's texts that the server's parser gets.
+const MAX_PARSED_CHARACTERS: u32 = 100_000;
+
 /// The characters that become spaces. The server would drop `<b>` as a tag, and take `a/b` or
 /// `node.js` for one word.
 pub const SEPARATORS: &str = "<>/.-+@&~";
@@ -52,7 +58,11 @@ pub fn keys(table: &Table, index: &Index, write: impl Fn(&str) -> String) -> Opt
     for part in &index.parts {
         let IndexKey::Column(name) = &part.key else { return None };
         let ty = column_type(table, table.column(name)?).sql.to_lowercase();
-        match ty.split(['(', ' ']).next().filter(|_| !ty.ends_with(']'))? {
+        let is_array = ty.ends_with(']');
+        if is_array {
+            return None;
+        }
+        match ty.split(['(', ' ']).next()? {
             "tsvector" if index.parts.len() == 1 => {
                 return Some(Keys { document: write(name), is_long: None });
             }
@@ -62,22 +72,31 @@ pub fn keys(table: &Table, index: &Index, write: impl Fn(&str) -> String) -> Opt
             _ => return None,
         }
     }
+
     let text = texts.join(" || ' ' || ");
     // Unlike the number of characters, this is known without reading a stored text.
     let bytes: Vec<_> = texts.iter().map(|text| format!("octet_length({text})")).collect();
     let bytes = bytes.join(" + 1 + ");
-    let is_long = |limit: u32| Some(format!("{bytes} > {limit}"));
+
     if splits_words(index) {
-        let word = string(&format!("[{}]{{1,{PIECE}}}|[^ ]", words::class(LETTERS, escape)));
-        let text = format!("lower(({text}) COLLATE \"default\")");
-        let spaced = format!("regexp_replace({text}, {word}, {}, 'g')", string(r"\& "));
-        let list = format!("array_remove(string_to_array({spaced}, ' '), '')");
-        let document =
-            format!("CASE WHEN {bytes} <= 500000 THEN array_to_tsvector({list}) ELSE '' END");
-        return Some(Keys { document, is_long: is_long(500_000) });
+        let list = word_list(&text);
+        let document = format!(
+            "CASE WHEN {bytes} <= {MAX_SPLIT_BYTES} THEN array_to_tsvector({list}) ELSE '' END"
+        );
+        return Some(Keys { document, is_long: Some(format!("{bytes} > {MAX_SPLIT_BYTES}")) });
     }
-    let document = parsed(index, &format!("\"left\"({text}, 100000)"));
-    Some(Keys { document, is_long: is_long(100_000) })
+    let document = parsed(index, &format!("\"left\"({text}, {MAX_PARSED_CHARACTERS})"));
+    Some(Keys { document, is_long: Some(format!("{bytes} > {MAX_PARSED_CHARACTERS}")) })
+}
+
+/// Returns the SQL for an array of a text's keys in lower case. A key is up to [`PIECE`] letters, or
+/// one other character that is no space.
+fn word_list(text: &str) -> String {
+    let word = string(&format!("[{}]{{1,{PIECE}}}|[^ ]", words::class(LETTERS, escape)));
+    let text = format!("lower(({text}) COLLATE \"default\")");
+    // Put a space after each key, and split at the spaces.
+    let spaced = format!("regexp_replace({text}, {word}, {}, 'g')", string(r"\& "));
+    format!("array_remove(string_to_array({spaced}, ' '), '')")
 }
 
 /// Returns the `tsvector` that the server's parser makes of a text.
@@ -87,9 +106,14 @@ pub fn parsed(index: &Index, text: &str) -> String {
     format!("to_tsvector({}, translate({text}, '{SEPARATORS}', '{spaces}'))", language(index))
 }
 
+/// Returns the columns of the GIN index: the `tsvector`, and the mark of long rows if it has one.
 fn expressions(table: &Table, index: &Index) -> Option<Vec<String>> {
     let Keys { document, is_long } = keys(table, index, identifier)?;
-    Some([document].into_iter().chain(is_long.map(|test| format!("ARRAY[{test}]"))).collect())
+    let mut expressions = vec![document];
+    if let Some(test) = is_long {
+        expressions.push(format!("ARRAY[{test}]"));
+    }
+    Some(expressions)
 }
 
 /// Returns the plain index that a full-text index is made of.
@@ -104,31 +128,56 @@ pub fn lower(table: &Table, index: &Index) -> Option<Index> {
     })
 }
 
-/// Inverts [`lower`] for an index in the server's spelling. One of an earlier release has no second
-/// column.
+/// Inverts [`lower`] for an index in the server's spelling. Returns `None` for any other index.
 pub fn recognize(table: &Table, plain: &Index) -> Option<Index> {
+    // Guess the full-text index, and then check that it gives the same expressions.
+    let index = guess_fulltext(table, plain)?;
+    let expected = expressions(table, &index)?;
+    if plain.method.as_deref() != Some("gin") {
+        return None;
+    }
+
+    // The index may have fewer parts than expected: an earlier release made no second column.
+    for (at, part) in plain.parts.iter().enumerate() {
+        let IndexKey::Expression(sql) = &part.key else { return None };
+        if comparable(sql) != comparable(expected.get(at)?) {
+            return None;
+        }
+    }
+    Some(index)
+}
+
+/// Returns the full-text index with the columns, language and parser that the first expression of
+/// `plain` suggests.
+fn guess_fulltext(table: &Table, plain: &Index) -> Option<Index> {
     let IndexKey::Expression(sql) = &plain.parts.first()?.key else { return None };
+    let is_split = sql.contains("array_to_tsvector(");
+    // The test of the size before that call lists the columns too, so skip it.
     let mut columns = expression::columns(sql.rsplit("array_to_tsvector(").next()?);
     columns.retain(|name| table.column(name).is_some());
-    let is_split = sql.contains("array_to_tsvector(");
-    let language = sql.split('\'').nth(1).filter(|name| *name != SIMPLE && !is_split);
-    let index = Index {
+    // With the server's parser, the first string is the language.
+    let first_string = sql.split('\'').nth(1);
+    let language = first_string.filter(|name| *name != SIMPLE && !is_split);
+
+    Some(Index {
         kind: IndexKind::Fulltext,
         method: None,
         parts: columns.into_iter().map(|name| IndexPart::new(IndexKey::Column(name))).collect(),
         language: language.map(str::to_owned),
         parser: is_split.then(|| NGRAM.to_owned()),
         ..plain.clone()
-    };
-    let bare = |sql: &str| {
-        let casts = "::regconfig|::tsvector|::text|::citext|::bpchar|::character varying";
-        let added = casts.split('|').chain(["(", ")", "\"", "\n", " ", "e'", "'", "\\"]);
-        added.fold(sql.to_lowercase(), |sql, part| sql.replace(part, ""))
-    };
-    let own = expressions(table, &index)?;
-    let is_own = |(at, part): (usize, &IndexPart)| match (&part.key, own.get(at)) {
-        (IndexKey::Expression(sql), Some(own)) => bare(sql) == bare(own),
-        _ => false,
-    };
-    (plain.method.as_ref()? == "gin" && plain.parts.iter().enumerate().all(is_own)).then_some(index)
+    })
+}
+
+/// Removes the casts, brackets, quotes and spaces in which the server's spelling of an expression
+/// may differ from ours. The result serves only for comparisons.
+fn comparable(sql: &str) -> String {
+    let casts =
+        ["::regconfig", "::tsvector", "::text", "::citext", "::bpchar", "::character varying"];
+    let punctuation = ["(", ")", "\"", "\n", " ", "e'", "'", "\\"];
+    let mut sql = sql.to_lowercase();
+    for removed in casts.into_iter().chain(punctuation) {
+        sql = sql.replace(removed, "");
+    }
+    sql
 }

@@ -29,15 +29,16 @@ pub fn column_type(table: &Table, column: &Column) -> ColumnType {
         Some(sql) => stated(table, column, sql.trim()),
         None => derived(&column.ty, column.unsigned),
     };
-    let is_unsigned = column.unsigned || matches!(column.ty, Type::Int { unsigned: true, .. });
-    let is_number = || {
-        use Type::{BigDecimal, Decimal, Double, Float, Int};
-        matches!(rust_type(&ty.sql), Int { .. } | Float | Double | Decimal | BigDecimal)
-    };
-    if is_unsigned && is_number() {
+    // PostgreSQL has no unsigned types, so a check keeps negative numbers out.
+    if is_unsigned_field(column) && is_number(&ty.sql) {
         ty.least = Some(0);
     }
     ty
+}
+
+fn is_number(sql: &str) -> bool {
+    use Type::{BigDecimal, Decimal, Double, Float, Int};
+    matches!(rust_type(sql), Int { .. } | Float | Double | Decimal | BigDecimal)
 }
 
 /// Returns the Rust type that holds the values of a built-in type, in any of its spellings.
@@ -78,6 +79,7 @@ fn named(sql: impl Into<String>) -> ColumnType {
     ColumnType { sql: sql.into(), ..ColumnType::default() }
 }
 
+/// Returns the column type of a field without `type = "…"`.
 fn derived(ty: &Type, is_unsigned: bool) -> ColumnType {
     named(match ty {
         Type::Int { bits, unsigned } => return integer(*bits, *unsigned || is_unsigned),
@@ -106,13 +108,16 @@ fn derived(ty: &Type, is_unsigned: bool) -> ColumnType {
 
 /// Returns the smallest type that holds an integer, with the bounds that the type doesn't have.
 fn integer(bits: u8, is_unsigned: bool) -> ColumnType {
-    let magnitude = if is_unsigned { bits } else { bits - 1 };
-    let sql = match magnitude {
+    let value_bits = if is_unsigned { bits } else { bits - 1 };
+    let sql = match value_bits {
         ..=15 => "smallint",
         16..=31 => "integer",
         _ => "bigint",
     };
-    let limit = (![15, 31, 63, 64].contains(&magnitude)).then(|| 1_i64 << magnitude);
+
+    // An integer that fills its type needs no limit. `u64` even exceeds `bigint`.
+    let fills_type = matches!(value_bits, 15 | 31 | 63 | 64);
+    let limit = if fills_type { None } else { Some(1_i64 << value_bits) };
     ColumnType {
         least: if is_unsigned { Some(0) } else { limit.map(|limit| -limit) },
         greatest: limit.map(|limit| limit - 1),
@@ -125,6 +130,8 @@ fn enumeration(name: TableName, labels: Vec<String>) -> ColumnType {
     ColumnType { enumeration: Some((name, labels)), ..named(sql) }
 }
 
+/// Returns the column type for `type = "…"`. MySQL's spellings are translated, and the field's Rust
+/// type decides if one has several meanings.
 fn stated(table: &Table, column: &Column, sql: &str) -> ColumnType {
     let Spelling { name, arguments, is_array, is_unsigned } = Spelling::of(sql);
     let size =
@@ -136,8 +143,8 @@ fn stated(table: &Table, column: &Column, sql: &str) -> ColumnType {
         (_, Type::Native) if !is_unsigned && !name.ends_with("serial") => named(sql),
         ("tinyint" | "bit", Type::Bool) => named("boolean"),
         ("bit", Type::Int { .. }) => integer(64, true),
-        ("tinyint", _) => integer(8, is_unsigned || column.unsigned || is_unsigned_int(column)),
-        ("mediumint", _) => integer(24, is_unsigned || column.unsigned || is_unsigned_int(column)),
+        ("tinyint", _) => integer(8, is_unsigned || is_unsigned_field(column)),
+        ("mediumint", _) => integer(24, is_unsigned || is_unsigned_field(column)),
         ("smallint", _) => integer(16, is_unsigned),
         ("int" | "integer", _) => integer(32, is_unsigned),
         ("bigint", _) => integer(64, is_unsigned),
@@ -159,14 +166,16 @@ fn stated(table: &Table, column: &Column, sql: &str) -> ColumnType {
             let name = names::conventional(&table.name, &column.name, "enum");
             enumeration(TableName { namespace: table.namespace.clone(), name }, arguments)
         }
+        // Write the type again without `unsigned` and `zerofill`.
         _ if is_unsigned => named(format!("{name}{size}")),
         _ => named(sql),
     };
     ColumnType { least: if is_unsigned { Some(0) } else { ty.least }, ..ty }
 }
 
-fn is_unsigned_int(column: &Column) -> bool {
-    matches!(column.ty, Type::Int { unsigned: true, .. })
+/// Whether the field has the attribute `unsigned` or an unsigned Rust type.
+fn is_unsigned_field(column: &Column) -> bool {
+    column.unsigned || matches!(column.ty, Type::Int { unsigned: true, .. })
 }
 
 /// The parts of a type's text.
@@ -199,6 +208,7 @@ impl Spelling {
                     let sign = if sql[..spanned.start].ends_with('-') { "-" } else { "" };
                     arguments.push(format!("{sign}{number}"));
                 }
+                // Skip the commas and signs of the arguments, and the dimensions of an array.
                 _ if is_inside || is_array => {}
                 _ => match &*sql[spanned.start..spanned.end].to_ascii_lowercase() {
                     "unsigned" | "zerofill" => is_unsigned = true,

@@ -53,14 +53,23 @@ pub fn key(token: &str) -> String {
 
 /// Returns the [`key`] of the token at `at`, if it can be a column in an expression.
 pub fn column_at(tokens: &[&str], at: usize) -> Option<String> {
-    (!tokens[at].starts_with('\'') && !is(tokens.get(at + 1), &["(", "."])).then(|| key(tokens[at]))
+    let is_string = tokens[at].starts_with('\'');
+    let is_function_or_table = is(tokens.get(at + 1), &["(", "."]);
+    if is_string || is_function_or_table {
+        return None;
+    }
+    Some(key(tokens[at]))
 }
 
 /// Returns whether the token at `at` is only tested for `NULL`, so that its value doesn't matter.
 pub fn is_null_test(tokens: &[&str], at: usize) -> bool {
     let rest = &tokens[at + 1..];
-    let words = rest.iter().take_while(|token| is(Some(token), &["IS", "NOT"])).count();
-    is(rest.get(words), if words == 0 { &["ISNULL", "NOTNULL"] } else { &["NULL"] })
+    let keywords = rest.iter().take_while(|token| is(Some(token), &["IS", "NOT"])).count();
+    if keywords == 0 {
+        return is(rest.first(), &["ISNULL", "NOTNULL"]);
+    }
+    // `IS NULL`, `IS NOT NULL` or `NOT NULL`.
+    is(rest.get(keywords), &["NULL"])
 }
 
 /// Returns the string that a default stands for. SQLite reads a lone identifier there as a string.
@@ -68,8 +77,11 @@ pub fn default_string(sql: &str) -> Option<String> {
     const KEYWORDS: &[&str] =
         &["null", "true", "false", "current_date", "current_time", "current_timestamp"];
     let [word] = tokens(sql)[..] else { return None };
-    (!is(Some(&word), KEYWORDS) && !word.starts_with(|c: char| c.is_ascii_digit()))
-        .then(|| unquote(word))
+    let is_number = word.starts_with(|c: char| c.is_ascii_digit());
+    if is_number || is(Some(&word), KEYWORDS) {
+        return None;
+    }
+    Some(unquote(word))
 }
 
 /// Returns the tokens of a statement without its comments.

@@ -15,18 +15,19 @@ pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
             found.push(Finding::error(place.at("type"), message).help(help));
         }
         if let Some(digits) = column.on_update {
-            on_update(column, digits, place.at("on_update"), found);
+            check_on_update(column, digits, place.at("on_update"), found);
         }
-        comment(draft, &column.comment, ("column", COLUMN_COMMENT), place, found);
+        check_comment(draft, &column.comment, "column", COLUMN_COMMENT, place, found);
     }
-    comment(draft, &draft.table.options.comment, ("table", TABLE_COMMENT), draft.place, found);
-    auto_increment(draft, found);
+    check_comment(draft, &draft.table.options.comment, "table", TABLE_COMMENT, draft.place, found);
+    check_auto_increment(draft, found);
 }
 
-fn comment(
+fn check_comment(
     draft: &Draft<'_>,
     text: &str,
-    (what, limit): (&str, usize),
+    what: &str,
+    limit: usize,
     place: Place,
     found: &mut Vec<Finding>,
 ) {
@@ -53,8 +54,8 @@ fn bad_type(ty: &ColumnType) -> Option<(String, &'static str)> {
         ColumnType::Decimal { scale, .. } if *scale > 30 => {
             Some((format!("a decimal can't have the scale {scale}"), "the maximum is 30"))
         }
-        ColumnType::Float { digits: Some((all, behind)), .. } if behind > all => Some((
-            format!("the scale {behind} exceeds the precision {all}"),
+        ColumnType::Float { digits: Some((precision, scale)), .. } if scale > precision => Some((
+            format!("the scale {scale} exceeds the precision {precision}"),
             "write `float(10,2)`: total digits, then digits after the point",
         )),
         ColumnType::Time(digits) | ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)
@@ -68,22 +69,24 @@ fn bad_type(ty: &ColumnType) -> Option<(String, &'static str)> {
         ColumnType::Char(length) | ColumnType::Binary(length) if *length > 255 => {
             Some((format!("{length} is too long for this type"), "write `varchar` or `varbinary`"))
         }
-        ColumnType::Enum(members) | ColumnType::Set(members) => twice(members).map(|member| {
-            (format!("`{member}` appears twice among the members"), "remove one of them")
-        }),
+        ColumnType::Enum(members) | ColumnType::Set(members) => {
+            let member = first_duplicate(members)?;
+            Some((format!("`{member}` appears twice among the members"), "remove one of them"))
+        }
         _ => None,
     }
 }
 
-fn twice(members: &[String]) -> Option<&String> {
+fn first_duplicate(members: &[String]) -> Option<&String> {
     let mut seen = std::collections::HashSet::new();
     members.iter().find(|member| !seen.insert(*member))
 }
 
-fn on_update(column: &Column, declared: u8, place: Place, found: &mut Vec<Finding>) {
+/// Checks that the column's type fits `ON UPDATE CURRENT_TIMESTAMP(precision)`.
+fn check_on_update(column: &Column, precision: u8, place: Place, found: &mut Vec<Finding>) {
     match column.ty {
-        ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) if digits != declared => {
-            found.push(clock(place, digits));
+        ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) if digits != precision => {
+            found.push(precision_mismatch(place, digits));
         }
         ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {}
         ref other if is_refused(other) => {}
@@ -99,21 +102,21 @@ fn on_update(column: &Column, declared: u8, place: Place, found: &mut Vec<Findin
 
 /// Warns that `CURRENT_TIMESTAMP` and its column differ in precision. MySQL rejects this; MariaDB
 /// accepts it.
-pub(super) fn clock(place: Place, digits: u8) -> Finding {
+pub(super) fn precision_mismatch(place: Place, digits: u8) -> Finding {
     let written = if digits == 0 { String::new() } else { format!("({digits})") };
     Finding::warning(place, "`CURRENT_TIMESTAMP` and the column differ in precision")
         .help(format!("MySQL refuses this: write `CURRENT_TIMESTAMP{written}`"))
 }
 
-fn auto_increment(draft: &Draft<'_>, found: &mut Vec<Finding>) {
-    let table = &draft.table;
+/// Checks that at most one column is `auto`, and that it is an integer and a key.
+fn check_auto_increment(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     let mut first = None;
     for (column, place) in draft.columns() {
         if !column.auto_increment {
             continue;
         }
         let name = &column.name;
-        let before = found.len();
+        let findings_before = found.len();
         match first {
             Some(first) => found.push(
                 Finding::error(place.at("auto"), "a table can have only one `auto` column")
@@ -124,19 +127,12 @@ fn auto_increment(draft: &Draft<'_>, found: &mut Vec<Finding>) {
         if !matches!(column.ty, ColumnType::Integer { .. }) && !is_refused(&column.ty) {
             found.push(Finding::auto_needs_integer(name, place));
         }
-        let is_misplaced =
-            found.len() > before || column.default.is_some() || column.generated.is_some();
-        // Engines other than InnoDB also allow `AUTO_INCREMENT` on a later column of an index.
-        let innodb = table
-            .options
-            .engine
-            .as_deref()
-            .is_none_or(|engine| engine.eq_ignore_ascii_case("innodb"));
-        let is_key = table.primary_key.iter().chain(&table.indexes).any(|index| {
-            let mut columns = index.columns().take(if innodb { 1 } else { usize::MAX });
-            columns.any(|column| same_name(column, name))
-        });
-        if !is_key && !is_misplaced {
+
+        // Don't ask for a key if the column can't be `auto` anyway. `declared::check` reports an
+        // `auto` column that has a default or is generated.
+        let has_other_mistake =
+            found.len() > findings_before || column.default.is_some() || column.generated.is_some();
+        if !has_other_mistake && !is_indexed_for_auto(draft, name) {
             found.push(
                 Finding::error(place.at("auto"), format!("`{name}` is `auto` but not a key"))
                     .help("write `pk` beside it, or put it first in an index")
@@ -144,4 +140,13 @@ fn auto_increment(draft: &Draft<'_>, found: &mut Vec<Finding>) {
             );
         }
     }
+}
+
+/// Whether the column `name` has the index that `AUTO_INCREMENT` needs.
+fn is_indexed_for_auto(draft: &Draft<'_>, name: &str) -> bool {
+    // Engines other than InnoDB also allow `AUTO_INCREMENT` on a later column of an index.
+    let eligible_columns = if draft.is_innodb() { 1 } else { usize::MAX };
+    let mut indexes = draft.table.primary_key.iter().chain(&draft.table.indexes);
+    indexes
+        .any(|index| index.columns().take(eligible_columns).any(|column| same_name(column, name)))
 }

@@ -1,111 +1,124 @@
 //! Checks that a default value fits its column.
 
 use super::Draft;
-use super::columns::clock;
+use super::columns::precision_mismatch;
 use crate::declared::{Finding, Place};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
 
 pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     for (column, place) in draft.columns() {
         let Some(default) = &column.default else { continue };
+        let place = place.at("default");
         match default {
-            DefaultValue::CurrentTimestamp(declared) => match column.ty {
-                ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)
-                    if digits != *declared =>
+            DefaultValue::CurrentTimestamp(precision) => {
+                if let ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) = column.ty
+                    && digits != *precision
                 {
-                    found.push(clock(place.at("default"), digits));
+                    found.push(precision_mismatch(place, digits));
                 }
-                _ => {}
-            },
+            }
             DefaultValue::Expression(_) => {}
-            value => found.extend(misfit(column, value, place.at("default"))),
+            literal => found.extend(check_literal(column, literal, place)),
         }
     }
 }
 
-fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Finding> {
+/// Returns an error if the column can't hold a literal default.
+fn check_literal(column: &Column, value: &DefaultValue, place: Place) -> Option<Finding> {
+    use ColumnType::{Binary, Bit, Char, Decimal, Enum, Float, Integer, Set, Varbinary, Varchar};
+    use DefaultValue::{Bytes, Literal};
+
     let name = &column.name;
-    let refuse = |what: String, help: &str| Some(Finding::error(place, what).help(help));
-    let number = || match value {
-        DefaultValue::Literal(text) => Number::read(text),
-        DefaultValue::Bits(bits) => Number::read(&bits.to_string()),
+    match (&column.ty, value) {
+        (Integer { .. } | Decimal { .. } | Float { .. }, _) => check_number(column, value, place),
+        (Bit(bits), _) => check_bits(name, *bits, value, place),
+        (Char(limit) | Varchar(limit), Literal(text)) => {
+            check_length(name, text.chars().count(), *limit, place)
+        }
+        (Binary(limit) | Varbinary(limit), Literal(text)) => {
+            check_length(name, text.len(), *limit, place)
+        }
+        (Binary(limit) | Varbinary(limit), Bytes(bytes)) => {
+            check_length(name, bytes.len(), *limit, place)
+        }
+        (Enum(members), Literal(text)) => check_member(name, members, text, place),
+        (Set(members), Literal(text)) => {
+            let mut elements = text.split(',').filter(|element| !element.is_empty());
+            elements.find_map(|element| check_member(name, members, element, place))
+        }
+        (ty, Literal(text)) => check_temporal(ty, text, place),
         _ => None,
+    }
+}
+
+/// Returns an error if the default of a numeric column is no number or out of range.
+fn check_number(column: &Column, value: &DefaultValue, place: Place) -> Option<Finding> {
+    let name = &column.name;
+    let Some(number) = Number::of_default(value) else {
+        return not_a_number(name, value, place);
     };
-    match &column.ty {
+
+    let help = match &column.ty {
         ColumnType::Integer { kind, unsigned, zerofill, .. } => {
-            let Some(number) = number() else {
-                return not_a_number(name, value, place);
-            };
-            let (least, most) = kind.range(*unsigned || *zerofill);
-            let fits = number.whole.is_some_and(|whole| (least..=most).contains(&whole));
-            let message = format!("this default is out of the range of `{name}`");
-            if fits { None } else { refuse(message, &format!("the range is {least} to {most}")) }
+            let (min, max) = kind.range(*unsigned || *zerofill);
+            if number.whole.is_some_and(|whole| (min..=max).contains(&whole)) {
+                return None;
+            }
+            format!("the range is {min} to {max}")
         }
         ColumnType::Decimal { precision, scale, unsigned, .. } => {
-            let Some(number) = number() else {
-                return not_a_number(name, value, place);
-            };
-            let places = usize::from(precision.saturating_sub(*scale));
-            let fits = number.digits <= places && !(*unsigned && number.negative);
-            let message = format!("this default is out of the range of `{name}`");
-            if fits { None } else { refuse(message, &format!("it is `{}`", column.ty)) }
+            let max_digits = usize::from(precision.saturating_sub(*scale));
+            let has_wrong_sign = *unsigned && number.negative;
+            if number.digits <= max_digits && !has_wrong_sign {
+                return None;
+            }
+            format!("it is `{}`", column.ty)
         }
-        ColumnType::Float { unsigned, .. } => match number() {
-            None => not_a_number(name, value, place),
-            Some(number) if *unsigned && number.negative => {
-                refuse(format!("this default is out of the range of `{name}`"), "it is unsigned")
-            }
-            Some(_) => None,
-        },
-        ColumnType::Bit(bits) => {
-            let fits = match value {
-                DefaultValue::Bytes(bytes) => {
-                    bytes.len() * 8 <= usize::from(*bits).next_multiple_of(8)
-                }
-                _ => number()?.whole.is_none_or(|whole| (0..1_i128 << bits).contains(&whole)),
-            };
-            let message = format!("this default has more bits than `{name}`");
-            if fits { None } else { refuse(message, &format!("it has {bits}")) }
+        ColumnType::Float { unsigned: true, .. } if number.negative => "it is unsigned".to_owned(),
+        _ => return None,
+    };
+    let message = format!("this default is out of the range of `{name}`");
+    Some(Finding::error(place, message).help(help))
+}
+
+fn check_bits(name: &str, bits: u8, value: &DefaultValue, place: Place) -> Option<Finding> {
+    let fits = match value {
+        DefaultValue::Bytes(bytes) => bytes.len() * 8 <= usize::from(bits).next_multiple_of(8),
+        _ => {
+            let number = Number::of_default(value)?;
+            number.whole.is_none_or(|whole| (0..1_i128 << bits).contains(&whole))
         }
-        ColumnType::Char(length) | ColumnType::Varchar(length) => match value {
-            DefaultValue::Literal(text) => too_long(name, text.chars().count(), *length, place),
-            _ => None,
-        },
-        ColumnType::Binary(length) | ColumnType::Varbinary(length) => match value {
-            DefaultValue::Literal(text) => too_long(name, text.len(), *length, place),
-            DefaultValue::Bytes(bytes) => too_long(name, bytes.len(), *length, place),
-            _ => None,
-        },
-        ColumnType::Enum(members) => match value {
-            DefaultValue::Literal(text)
-                if !members.iter().any(|member| same_name(member, text)) =>
-            {
-                refuse(format!("`{text}` is not a member of `{name}`"), &listed(members))
-            }
-            _ => None,
-        },
-        ColumnType::Set(members) => match value {
-            DefaultValue::Literal(text) => {
-                let mut declared = text.split(',').filter(|member| !member.is_empty());
-                let stranger = declared
-                    .find(|candidate| !members.iter().any(|member| same_name(member, candidate)))?;
-                refuse(format!("`{stranger}` is not a member of `{name}`"), &listed(members))
-            }
-            _ => None,
-        },
-        ty => match value {
-            DefaultValue::Literal(text) if !is_time(ty, text)? => {
-                let help = match ty {
-                    ColumnType::Date => "write it as `'2024-01-31'`",
-                    ColumnType::Time(_) => "write it as `'23:59:59'`",
-                    ColumnType::Year => "it goes from 1901 to 2155",
-                    _ => "write it as `'2024-01-31 23:59:59'`",
-                };
-                refuse(format!("`{text}` is not a valid `{ty}`"), help)
-            }
-            _ => None,
-        },
+    };
+    if fits {
+        return None;
     }
+    let message = format!("this default has more bits than `{name}`");
+    Some(Finding::error(place, message).help(format!("it has {bits}")))
+}
+
+fn check_member(name: &str, members: &[String], text: &str, place: Place) -> Option<Finding> {
+    if members.iter().any(|member| same_name(member, text)) {
+        return None;
+    }
+    let message = format!("`{text}` is not a member of `{name}`");
+    Some(Finding::error(place, message).help(listed(members)))
+}
+
+/// Returns an error if `ty` is a date or time type, and the text is none of its values.
+fn check_temporal(ty: &ColumnType, text: &str, place: Place) -> Option<Finding> {
+    let (is_valid, help) = match ty {
+        ColumnType::Date => (is_date_time(text), "write it as `'2024-01-31'`"),
+        ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {
+            (is_date_time(text), "write it as `'2024-01-31 23:59:59'`")
+        }
+        ColumnType::Time(_) => (is_clock(text), "write it as `'23:59:59'`"),
+        ColumnType::Year => (is_year(text), "it goes from 1901 to 2155"),
+        _ => return None,
+    };
+    if is_valid {
+        return None;
+    }
+    Some(Finding::error(place, format!("`{text}` is not a valid `{ty}`")).help(help))
 }
 
 fn listed(members: &[String]) -> String {
@@ -119,12 +132,12 @@ fn not_a_number(name: &str, value: &DefaultValue, place: Place) -> Option<Findin
     Some(Finding::error(place, message).help("write a number: `default = 0`"))
 }
 
-fn too_long(name: &str, length: usize, most: u32, place: Place) -> Option<Finding> {
-    let fits = u32::try_from(length).is_ok_and(|length| length <= most);
-    let message = format!("this default is longer than `{name}`: {length} of {most}");
-    (!fits).then(|| {
-        Finding::error(place, message).help("shorten it, or give the column a longer type")
-    })
+fn check_length(name: &str, length: usize, limit: u32, place: Place) -> Option<Finding> {
+    if u32::try_from(length).is_ok_and(|length| length <= limit) {
+        return None;
+    }
+    let message = format!("this default is longer than `{name}`: {length} of {limit}");
+    Some(Finding::error(place, message).help("shorten it, or give the column a longer type"))
 }
 
 /// A parsed SQL number literal.
@@ -137,6 +150,14 @@ struct Number {
 }
 
 impl Number {
+    fn of_default(value: &DefaultValue) -> Option<Self> {
+        match value {
+            DefaultValue::Literal(text) => Self::read(text),
+            DefaultValue::Bits(bits) => Self::read(&bits.to_string()),
+            _ => None,
+        }
+    }
+
     fn read(text: &str) -> Option<Self> {
         let text = text.trim();
         let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
@@ -150,18 +171,8 @@ impl Number {
         if !all_digits(before) || !all_digits(behind) || (before.is_empty() && behind.is_empty()) {
             return None;
         }
-        let mut digits: String = before.to_owned();
-        match usize::try_from(exponent) {
-            Ok(more) => {
-                let zeros = more.min(400).saturating_sub(behind.len());
-                digits.extend(behind.chars().take(more));
-                digits.extend(std::iter::repeat_n('0', zeros));
-            }
-            Err(_) => {
-                let less = usize::try_from(exponent.unsigned_abs()).unwrap_or(usize::MAX);
-                digits.truncate(digits.len().saturating_sub(less));
-            }
-        }
+
+        let digits = integer_digits(before, behind, exponent);
         let digits = digits.trim_start_matches('0');
         let whole = match digits {
             "" => Some(0),
@@ -172,16 +183,23 @@ impl Number {
     }
 }
 
-/// Whether the text is a valid value of a temporal type. Returns `None` for other types.
-fn is_time(ty: &ColumnType, text: &str) -> Option<bool> {
-    match ty {
-        ColumnType::Date | ColumnType::DateTime(_) | ColumnType::Timestamp(_) => {
-            Some(is_date_time(text))
-        }
-        ColumnType::Time(_) => Some(is_clock(text)),
-        ColumnType::Year => Some(matches!(text.trim().parse::<u16>(), Ok(0..=99 | 1901..=2155))),
-        _ => None,
+/// Returns the digits of the integer part of `<before>.<behind>e<exponent>`.
+fn integer_digits(before: &str, behind: &str, exponent: i32) -> String {
+    let mut digits = before.to_owned();
+    if let Ok(shift_right) = usize::try_from(exponent) {
+        // The cap bounds the text for a huge exponent. No type holds 400 digits.
+        let zeros = shift_right.min(400).saturating_sub(behind.len());
+        digits.extend(behind.chars().take(shift_right));
+        digits.extend(std::iter::repeat_n('0', zeros));
+    } else {
+        let shift_left = usize::try_from(exponent.unsigned_abs()).unwrap_or(usize::MAX);
+        digits.truncate(digits.len().saturating_sub(shift_left));
     }
+    digits
+}
+
+fn is_year(text: &str) -> bool {
+    matches!(text.trim().parse::<u16>(), Ok(0..=99 | 1901..=2155))
 }
 
 /// Accepts `2024-01-31`, `2024-01-31 23:59:59.5`, `20240131` and `20240131235959`, with any
@@ -189,29 +207,34 @@ fn is_time(ty: &ColumnType, text: &str) -> Option<bool> {
 fn is_date_time(text: &str) -> bool {
     let groups = groups(text);
     let [first, rest @ ..] = &groups[..] else { return false };
-    let numbers: Option<Vec<u32>> = match first.len() {
-        6 | 8 | 12 | 14 => {
-            let year =
-                if first.len() % 4 == 0 && first.len() != 12 || first.len() == 14 { 4 } else { 2 };
-            let pairs = first.as_bytes().get(year..).unwrap_or_default().chunks(2);
-            let pairs = pairs.map(|pair| std::str::from_utf8(pair).ok()?.parse().ok());
-            std::iter::once(first.get(..year).and_then(|year| year.parse().ok()))
-                .chain(pairs)
-                .collect()
-        }
+    // If the date has no punctuation, only a fraction of a second can follow.
+    let is_packed = first.len() >= 6;
+    if is_packed && rest.len() > 1 {
+        return false;
+    }
+
+    let numbers = match first.len() {
+        6 | 12 => unpack_date_time(first, 2),
+        8 | 14 => unpack_date_time(first, 4),
         _ => groups.iter().map(|group| group.parse().ok()).collect(),
     };
-    let packed = first.len() >= 6;
-    let Some(numbers) = numbers.filter(|_| !packed || rest.len() <= 1) else { return false };
-    match &numbers[..] {
-        [year, month, day] => is_date(*year, *month, *day),
-        [year, month, day, time @ ..] if time.len() <= 4 => {
-            let most = [23, 59, 59, 999_999];
-            is_date(*year, *month, *day)
-                && time.iter().zip(most).all(|(number, most)| *number <= most)
-        }
-        _ => false,
+    let Some([year, month, day, time @ ..]) = numbers.as_deref() else { return false };
+
+    // The hour, the minute, the second and its fraction.
+    let time_limits = [23, 59, 59, 999_999];
+    is_date(*year, *month, *day)
+        && time.len() <= time_limits.len()
+        && time.iter().zip(time_limits).all(|(number, limit)| *number <= limit)
+}
+
+/// Splits digits such as `20240131` into the year and the two-digit numbers after it.
+fn unpack_date_time(digits: &str, year_length: usize) -> Option<Vec<u32>> {
+    let year: u32 = digits.get(..year_length)?.parse().ok()?;
+    let mut numbers = vec![year];
+    for start in (year_length..digits.len()).step_by(2) {
+        numbers.push(digits.get(start..start + 2)?.parse().ok()?);
     }
+    Some(numbers)
 }
 
 /// Splits the text into runs of digits. The result is empty if the text contains anything but
@@ -242,12 +265,13 @@ fn is_date(year: u32, month: u32, day: u32) -> bool {
 /// Accepts `[-]838:59:59.5`, `3 23:59:59` and `235959`.
 fn is_clock(text: &str) -> bool {
     let text = text.trim();
-    let (text, _) = text
-        .strip_prefix('-')
-        .unwrap_or(text)
-        .split_once('.')
-        .unwrap_or((text.trim_start_matches('-'), ""));
-    let groups = groups(text);
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let whole_seconds = match unsigned.split_once('.') {
+        Some((whole_seconds, _fraction)) => whole_seconds,
+        None => unsigned.trim_start_matches('-'),
+    };
+
+    let groups = groups(whole_seconds);
     let numbers: Option<Vec<u32>> = groups.iter().map(|group| group.parse().ok()).collect();
     match numbers.as_deref() {
         Some([packed]) => packed / 10_000 <= 838 && packed / 100 % 100 < 60 && packed % 100 < 60,

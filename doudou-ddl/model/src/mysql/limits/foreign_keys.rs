@@ -13,33 +13,43 @@ pub(super) fn check(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
     for draft in drafts {
         tables.entry(&draft.table.name).and_modify(|known| *known = None).or_insert(Some(draft));
     }
+
     // A mistake in a referenced column is reported once, not for each key that refers to it.
     let mut checked_types = HashSet::new();
     let mut checked_keys = HashSet::new();
     for draft in drafts {
         for (key, place) in draft.foreign_keys() {
-            set_null(draft, key, place, found);
+            check_set_null(draft, key, place, found);
+
             // Tables outside the domain can only be checked by the server.
-            let other = tables.get(&*key.table).copied().flatten();
-            if let (Some(other), None) = (other, &key.database) {
-                let types = key.columns.iter().filter_map(|name| draft.table.column(name));
-                let types: Vec<_> = types.map(|column| column.ty.to_string()).collect();
-                let before = found.len();
-                if checked_types.insert((&key.table, &key.references, types)) {
-                    compatible(draft, other, key, found);
-                }
-                let is_sound = found.len() == before;
-                if checked_keys.insert((&key.table, &key.references)) && is_sound {
-                    is_key(other, key, place, found);
-                }
+            if key.database.is_some() {
+                continue;
+            }
+            let Some(parent) = tables.get(&*key.table).copied().flatten() else { continue };
+
+            let columns = key.columns.iter().filter_map(|name| draft.table.column(name));
+            let types: Vec<_> = columns.map(|column| column.ty.to_string()).collect();
+            let findings_before = found.len();
+            if checked_types.insert((&key.table, &key.references, types)) {
+                check_types(draft, parent, key, found);
+            }
+            let has_type_error = found.len() > findings_before;
+
+            let is_first_reference = checked_keys.insert((&key.table, &key.references));
+            if is_first_reference && !has_type_error {
+                check_referenced_key(parent, key, place, found);
             }
         }
     }
 }
 
-fn set_null(draft: &Draft<'_>, key: &ForeignKey, place: Place, found: &mut Vec<Finding>) {
+/// Checks that the columns are nullable if an action sets them to `NULL`.
+fn check_set_null(draft: &Draft<'_>, key: &ForeignKey, place: Place, found: &mut Vec<Finding>) {
     for (action, attribute) in [(key.on_delete, "on_delete"), (key.on_update, "on_update")] {
-        let (Some(Action::SetNull), place) = (action, place.at(attribute)) else { continue };
+        if action != Some(Action::SetNull) {
+            continue;
+        }
+        let place = place.at(attribute);
         for name in &key.columns {
             if draft.table.column(name).is_some_and(|column| !column.nullable) {
                 found.push(
@@ -54,21 +64,12 @@ fn set_null(draft: &Draft<'_>, key: &ForeignKey, place: Place, found: &mut Vec<F
     }
 }
 
-fn compatible(draft: &Draft<'_>, other: &Draft<'_>, key: &ForeignKey, found: &mut Vec<Finding>) {
+/// Checks that each column's type is compatible with that of the column that it refers to.
+fn check_types(draft: &Draft<'_>, parent: &Draft<'_>, key: &ForeignKey, found: &mut Vec<Finding>) {
     for (own, theirs) in key.columns.iter().zip(&key.references) {
-        let find = |draft: &Draft<'_>, name: &str| {
-            let at = draft.table.columns.iter().position(|column| same_name(&column.name, name))?;
-            Some((
-                draft.table.columns.get(at)?.ty.clone(),
-                draft.place.of(Part::Column(at)).at("type"),
-            ))
-        };
-        let Some(((own_type, own_place), (their_type, their_place))) =
-            find(draft, own).zip(find(other, theirs))
-        else {
-            continue;
-        };
-        if !is_compatible(&own_type, &their_type) {
+        let Some((own_type, own_place)) = type_and_place(draft, own) else { continue };
+        let Some((their_type, their_place)) = type_and_place(parent, theirs) else { continue };
+        if !is_compatible(own_type, their_type) {
             let message = format!(
                 "`{own}` is `{own_type}`, but `{theirs}` of `{}` is `{their_type}`",
                 key.table
@@ -82,36 +83,45 @@ fn compatible(draft: &Draft<'_>, other: &Draft<'_>, key: &ForeignKey, found: &mu
     }
 }
 
+/// Returns the type of the column `name`, and the place that declares that type.
+fn type_and_place<'a>(draft: &'a Draft<'_>, name: &str) -> Option<(&'a ColumnType, Place)> {
+    let columns = &draft.table.columns;
+    let at = columns.iter().position(|column| same_name(&column.name, name))?;
+    Some((&columns[at].ty, draft.place.of(Part::Column(at)).at("type")))
+}
+
 /// Whether InnoDB allows a foreign key between the types. Integers must agree in size and sign;
 /// string lengths may differ.
 pub fn is_compatible(one: &ColumnType, other: &ColumnType) -> bool {
-    let integer = |ty: &ColumnType| match ty {
-        ColumnType::Integer { kind, unsigned, zerofill, .. } => {
-            Some((*kind, *unsigned || *zerofill))
-        }
-        _ => None,
-    };
-    let text = |ty: &ColumnType| matches!(ty, ColumnType::Char(_) | ColumnType::Varchar(_));
-    let bytes = |ty: &ColumnType| matches!(ty, ColumnType::Binary(_) | ColumnType::Varbinary(_));
+    use ColumnType::{Binary, Char, Float, Integer, Varbinary, Varchar};
+
+    // A rejected type has an error of its own.
     if is_refused(one) || is_refused(other) {
         return true;
     }
     match (one, other) {
-        (ColumnType::Integer { .. }, ColumnType::Integer { .. }) => integer(one) == integer(other),
-        (ColumnType::Float { double: one, .. }, ColumnType::Float { double: other, .. }) => {
-            one == other
+        (Integer { kind, .. }, Integer { kind: other_kind, .. }) => {
+            kind == other_kind && is_unsigned_integer(one) == is_unsigned_integer(other)
         }
-        _ => {
-            (text(one) && text(other))
-                || (bytes(one) && bytes(other))
-                || std::mem::discriminant(one) == std::mem::discriminant(other)
-        }
+        (Float { double, .. }, Float { double: other_double, .. }) => double == other_double,
+        (Char(_) | Varchar(_), Char(_) | Varchar(_))
+        | (Binary(_) | Varbinary(_), Binary(_) | Varbinary(_)) => true,
+        _ => std::mem::discriminant(one) == std::mem::discriminant(other),
     }
 }
 
+fn is_unsigned_integer(ty: &ColumnType) -> bool {
+    matches!(ty, ColumnType::Integer { unsigned, zerofill, .. } if *unsigned || *zerofill)
+}
+
 /// Checks that the referenced columns are the leftmost columns of an index, in the same order.
-fn is_key(other: &Draft<'_>, key: &ForeignKey, place: Place, found: &mut Vec<Finding>) {
-    let table = &other.table;
+fn check_referenced_key(
+    parent: &Draft<'_>,
+    key: &ForeignKey,
+    place: Place,
+    found: &mut Vec<Finding>,
+) {
+    let table = &parent.table;
     let is_indexed = table.primary_key.iter().chain(&table.indexes).any(|index| {
         let columns: Vec<&str> = index.columns().take(key.references.len()).collect();
         columns.len() == key.references.len()
@@ -127,7 +137,7 @@ fn is_key(other: &Draft<'_>, key: &ForeignKey, place: Place, found: &mut Vec<Fin
                 format!("`{columns}` of `{}` is not a key", key.table),
             )
             .help("write `pk` or `unique` there: a foreign key refers to a key")
-            .missing_key_of(other.place),
+            .missing_key_of(parent.place),
         );
     }
 }

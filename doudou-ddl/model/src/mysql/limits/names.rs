@@ -5,31 +5,27 @@ use std::collections::HashMap;
 use super::Draft;
 use crate::declared::names::LONGEST;
 use crate::declared::{Finding, IndexKind, Part, Place};
-use crate::mysql::model::same_name;
+use crate::mysql::model::{ForeignKey, same_name};
 
 /// Checks that no two tables give a foreign key the same name.
-pub(super) fn across(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
+pub(super) fn check_across_tables(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
     let mut names = HashMap::new();
     for draft in drafts {
-        let keys = draft.foreign_keys().zip(&draft.declared.foreign_keys);
-        for ((key, place), _) in keys.filter(|(_, declared)| declared.is_named) {
+        for (key, place) in draft.named_foreign_keys() {
             let place = place.at("name");
-            let first = names.insert(key.name.to_lowercase(), place);
-            let Some(first) = first.filter(|first| first.table != place.table) else { continue };
+            let Some(first) = names.insert(key.name.to_lowercase(), place) else { continue };
+            // `declared::check` reports a name that is repeated within one table.
+            if first.table == place.table {
+                continue;
+            }
+
             let mut help = format!(
                 "foreign key names are unique per database: rename one with `name = \"fk_{}_{}\"`",
                 draft.table.name,
                 key.columns.join("_")
             );
-            let is_original = |other: &Draft<'_>| {
-                other.place.table == first.table
-                    && other.declared.key_columns().eq(draft.declared.key_columns())
-                    && other
-                        .table
-                        .foreign_key(&key.name)
-                        .is_some_and(|own| own.columns == key.columns)
-            };
-            if drafts.iter().any(is_original) {
+            let first_table = drafts.iter().find(|other| other.place.table == first.table);
+            if first_table.is_some_and(|other| seem_same_table(draft, other, key)) {
                 help.insert_str(0, "if the table was renamed in SQL, delete the struct with its old name; otherwise, ");
             }
             found.push(
@@ -41,36 +37,44 @@ pub(super) fn across(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
     }
 }
 
+/// Whether two structs seem to describe one table: `other` has the same primary key as `draft`, and
+/// has its foreign key `key` on the same columns.
+fn seem_same_table(draft: &Draft<'_>, other: &Draft<'_>, key: &ForeignKey) -> bool {
+    let other_key = other.table.foreign_key(&key.name);
+    other.declared.key_columns().eq(draft.declared.key_columns())
+        && other_key.is_some_and(|other_key| other_key.columns == key.columns)
+}
+
 /// Checks the names that a struct states.
-pub(super) fn within(draft: &Draft<'_>, found: &mut Vec<Finding>) {
-    legal("table", &draft.table.name, draft.place.at("name"), found);
+pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
+    check_identifier("table", &draft.table.name, draft.place.at("name"), found);
     for (column, place) in draft.columns() {
-        legal("column", &column.name, place, found);
+        check_identifier("column", &column.name, place, found);
     }
-    for (index, (at, declared)) in
-        draft.keys().filter(|(index, _)| index.kind != IndexKind::Primary)
-    {
+    for (index, (at, declared)) in draft.keys() {
+        if index.kind == IndexKind::Primary {
+            continue;
+        }
         let place = draft.place.of(Part::Index(at)).at("name");
         if declared.is_named {
-            legal("index", &index.name, place, found);
+            check_identifier("index", &index.name, place, found);
         }
         if same_name(&index.name, "PRIMARY") || same_name(&index.name, "GEN_CLUST_INDEX") {
             let message = format!("`{}` is the name of the primary key", index.name);
             found.push(Finding::error(place, message).help("give the index another name"));
         }
     }
-    let keys = draft.foreign_keys().zip(&draft.declared.foreign_keys);
-    for ((key, place), _) in keys.filter(|(_, declared)| declared.is_named) {
-        legal("foreign key", &key.name, place.at("name"), found);
+    for (key, place) in draft.named_foreign_keys() {
+        check_identifier("foreign key", &key.name, place.at("name"), found);
     }
     for (at, check) in draft.declared.checks.iter().enumerate() {
         let Some(name) = &check.name else { continue };
-        legal("check", name, draft.place.of(Part::Check(at)), found);
+        check_identifier("check", name, draft.place.of(Part::Check(at)), found);
     }
 }
 
 /// Checks that a name is a valid identifier.
-fn legal(what: &str, name: &str, place: Place, found: &mut Vec<Finding>) {
+fn check_identifier(what: &str, name: &str, place: Place, found: &mut Vec<Finding>) {
     let length = name.chars().count();
     let (message, help) = if name.is_empty() {
         (format!("a {what} has no name"), "give it one".to_owned())

@@ -6,60 +6,59 @@ use crate::mysql::lower::is_refused;
 use crate::mysql::model::{Column, ColumnType};
 
 /// Maximum row size in bytes, excluding off-page `TEXT` and `BLOB` contents.
-const ROW: u64 = 65_535;
+const MAX_ROW_BYTES: u64 = 65_535;
 
 /// Maximum number of columns for InnoDB and for other engines.
-const INNODB_COLUMNS: usize = 1017;
-const COLUMNS: usize = 4096;
+const MAX_INNODB_COLUMNS: usize = 1017;
+const MAX_COLUMNS: usize = 4096;
 
 pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
+    check_column_count(draft, found);
+    check_row_size(draft, found);
+}
+
+fn check_column_count(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     let table = &draft.table;
-    let innodb =
-        table.options.engine.as_deref().is_none_or(|engine| engine.eq_ignore_ascii_case("innodb"));
-    let most = if innodb { INNODB_COLUMNS } else { COLUMNS };
-    if table.columns.len() > most {
-        found.push(
-            Finding::error(
-                draft.place,
-                format!("`{}` has {} columns", table.name, table.columns.len()),
-            )
-            .help(format!("the limit is {most} columns: split the table")),
-        );
+    let limit = if draft.is_innodb() { MAX_INNODB_COLUMNS } else { MAX_COLUMNS };
+    if table.columns.len() > limit {
+        let message = format!("`{}` has {} columns", table.name, table.columns.len());
+        let help = format!("the limit is {limit} columns: split the table");
+        found.push(Finding::error(draft.place, message).help(help));
     }
-    let mut row = 0;
-    let mut too_long = false;
+}
+
+/// Reports each column that alone is too long for a row. If there is none, checks their sum.
+fn check_row_size(draft: &Draft<'_>, found: &mut Vec<Finding>) {
+    let mut total_bytes = 0;
+    let mut has_oversized_column = false;
     for (column, place) in draft.columns() {
-        let bytes = row_bytes(draft, column);
-        row += bytes;
-        let (is_long, most) = match column.ty {
-            ColumnType::Varchar(length) => {
-                let most = ROW / character_bytes(draft, column);
-                (u64::from(length) > most, most)
-            }
-            ColumnType::Varbinary(length) => (u64::from(length) > ROW, ROW),
-            _ => (false, ROW),
+        total_bytes += row_bytes(draft, column);
+
+        let (length, max_length) = match column.ty {
+            ColumnType::Varchar(length) => (length, MAX_ROW_BYTES / character_bytes(draft, column)),
+            ColumnType::Varbinary(length) => (length, MAX_ROW_BYTES),
+            _ => continue,
         };
-        if is_long {
-            too_long = true;
-            found.push(
-                Finding::error(
-                    place.at("type"),
-                    format!("`{}` is too long for a row", column.name),
-                )
-                .help(format!("the maximum length is {most}: write `text` or `blob`")),
-            );
+        if u64::from(length) > max_length {
+            has_oversized_column = true;
+            let message = format!("`{}` is too long for a row", column.name);
+            let help = format!("the maximum length is {max_length}: write `text` or `blob`");
+            found.push(Finding::error(place.at("type"), message).help(help));
         }
     }
-    if row > ROW && !too_long {
-        found.push(
-            Finding::error(draft.place, format!("a row of `{}` has {row} bytes", table.name))
-                .help(format!("the limit is {ROW} bytes, and a utf8mb4 character counts as 4: shorten columns, write `text` or `blob`, or use another charset")),
+
+    if total_bytes > MAX_ROW_BYTES && !has_oversized_column {
+        let message = format!("a row of `{}` has {total_bytes} bytes", draft.table.name);
+        let help = format!(
+            "the limit is {MAX_ROW_BYTES} bytes, and a utf8mb4 character counts as 4: shorten columns, write `text` or `blob`, or use another charset"
         );
+        found.push(Finding::error(draft.place, message).help(help));
     }
 }
 
 /// Returns the maximum number of bytes that a column adds to the row size.
 fn row_bytes(draft: &Draft<'_>, column: &Column) -> u64 {
+    // A value of variable length is stored after its length, which takes one or two bytes.
     let with_length = |bytes: u64| bytes + if bytes > 255 { 2 } else { 1 };
     match &column.ty {
         ty if is_refused(ty) => 0,
@@ -67,6 +66,7 @@ fn row_bytes(draft: &Draft<'_>, column: &Column) -> u64 {
             with_length(u64::from(*length) * character_bytes(draft, column))
         }
         ColumnType::Varbinary(length) => with_length(u64::from(*length)),
+        // The row holds only a length and a pointer to the content.
         ColumnType::Text(_) | ColumnType::Blob(_) | ColumnType::Json | ColumnType::Geometry(_) => {
             12
         }
@@ -81,20 +81,10 @@ pub(super) fn key_bytes(draft: &Draft<'_>, column: &Column, prefix: Option<u32>)
     match &column.ty {
         ColumnType::Integer { kind, .. } => u64::from(kind.bits() / 8),
         ColumnType::Decimal { precision, scale, .. } => {
-            let digits = |digits: u8| {
-                let words = u64::from(digits / 9);
-                let rest = usize::from(digits % 9);
-                words * 4 + [0, 1, 1, 2, 2, 3, 3, 4, 4].get(rest).copied().unwrap_or(4)
-            };
-            digits(precision.saturating_sub(*scale)) + digits(*scale)
+            decimal_bytes(precision.saturating_sub(*scale)) + decimal_bytes(*scale)
         }
-        ColumnType::Float { double, .. } => {
-            if *double {
-                8
-            } else {
-                4
-            }
-        }
+        ColumnType::Float { double: true, .. } => 8,
+        ColumnType::Float { double: false, .. } => 4,
         ColumnType::Bit(bits) => u64::from(*bits).div_ceil(8),
         ColumnType::Char(length) | ColumnType::Varchar(length) => {
             u64::from(prefix.unwrap_or(*length)) * character_bytes(draft, column)
@@ -125,6 +115,13 @@ pub(super) fn key_bytes(draft: &Draft<'_>, column: &Column, prefix: Option<u32>)
         // Only the server knows the size of these types.
         ColumnType::Other(_) => 0,
     }
+}
+
+/// Returns the size of the digits on one side of a decimal's point. Each nine digits take four
+/// bytes, and each two of the remaining digits take one.
+fn decimal_bytes(digits: u8) -> u64 {
+    let digits = u64::from(digits);
+    digits / 9 * 4 + (digits % 9).div_ceil(2)
 }
 
 /// Returns the maximum bytes per character, or 4 if no charset is declared.

@@ -55,34 +55,13 @@ pub(super) fn column(
     place: Place,
     found: &mut Vec<Finding>,
 ) -> (Column, Option<String>) {
-    let fragment = |sql, attribute| Fragment { sql, place: place.at(attribute) };
-    let ty = match &declared.sql_type {
-        Some(sql) => fragments::column_type(fragment(sql, "type"), found),
-        None => column_type(&declared.ty, mapping),
+    let ty = convert_type(declared, mapping, place.at("type"), found);
+    let default = convert_default(declared, place.at("default"), found);
+    let generated = convert_generated(declared, place.at("generated"), found);
+    let on_update = match &declared.on_update {
+        Some(sql) => fragments::on_update(Fragment { sql, place: place.at("on_update") }, found),
+        None => None,
     };
-    if declared.sql_type.is_none() && declared.ty == Type::BigDecimal {
-        found.push(
-            Finding::error(place.at("type"), "a `BigDecimal` needs an explicit precision")
-                .help("say it: `#[dd(type = \"decimal(38,10)\")]`"),
-        );
-    }
-    let default = declared.default.as_ref().map(|default| match declared.ty {
-        Type::List(_) => default.for_json_list(),
-        _ => default.clone(),
-    });
-    let default = default.as_ref().and_then(|default| match default {
-        declared::DefaultValue::Bool(flag) => {
-            Some(DefaultValue::Literal(u8::from(*flag).to_string()))
-        }
-        declared::DefaultValue::Number(number) => Some(DefaultValue::Literal(number.clone())),
-        declared::DefaultValue::Sql(sql) => fragments::default(fragment(sql, "default"), found)?,
-    });
-    let generated = declared.generated.as_ref().and_then(|generated| {
-        let expression =
-            fragments::expression(fragment(&generated.expression, "generated"), found)?;
-        Some(Generated { expression, stored: generated.stored })
-    });
-    let on_update = declared.on_update.as_ref();
     let mut column = Column {
         name: declared.name.clone(),
         renamed_from: declared.renamed_from.clone(),
@@ -91,19 +70,20 @@ pub(super) fn column(
         collation: declared.collation.clone(),
         nullable: declared.nullable,
         default,
-        on_update: on_update
-            .and_then(|sql| fragments::on_update(fragment(sql, "on_update"), found)),
+        on_update,
         auto_increment: declared.auto.is_some(),
         generated,
+        // A doc comment is added last, so that a `COMMENT` in `extra` wins over it without an error.
         comment: if declared.is_comment_stated { declared.comment.clone() } else { String::new() },
         invisible: declared.invisible,
         srid: declared.srid,
     };
+
     let mut check = None;
     if !is_refused(&column.ty) {
         fit_type(&mut column, declared, place, found);
-        if let Some(extra) = &declared.extra {
-            check = add_extra(&mut column, fragment(extra, "extra"), found);
+        if let Some(sql) = &declared.extra {
+            check = add_extra(&mut column, Fragment { sql, place: place.at("extra") }, found);
         }
     }
     if mapping == Mapping::Wide {
@@ -115,12 +95,64 @@ pub(super) fn column(
     (column, check)
 }
 
+/// Returns the stated type, or else the one for the field's Rust type.
+fn convert_type(
+    declared: &declared::Column,
+    mapping: Mapping,
+    place: Place,
+    found: &mut Vec<Finding>,
+) -> Option<ColumnType> {
+    if let Some(sql) = &declared.sql_type {
+        return fragments::column_type(Fragment { sql, place }, found);
+    }
+    if declared.ty == Type::BigDecimal {
+        found.push(
+            Finding::error(place, "a `BigDecimal` needs an explicit precision")
+                .help("say it: `#[dd(type = \"decimal(38,10)\")]`"),
+        );
+    }
+    column_type(&declared.ty, mapping)
+}
+
+/// Returns the default, or `None` if it is absent, `NULL` or unreadable.
+fn convert_default(
+    declared: &declared::Column,
+    place: Place,
+    found: &mut Vec<Finding>,
+) -> Option<DefaultValue> {
+    let default = declared.default.as_ref()?;
+    let default = match declared.ty {
+        Type::List(_) => default.for_json_list(),
+        _ => default.clone(),
+    };
+    match default {
+        declared::DefaultValue::Bool(flag) => {
+            Some(DefaultValue::Literal(u8::from(flag).to_string()))
+        }
+        declared::DefaultValue::Number(number) => Some(DefaultValue::Literal(number)),
+        declared::DefaultValue::Sql(sql) => {
+            fragments::default(Fragment { sql: &sql, place }, found).flatten()
+        }
+    }
+}
+
+fn convert_generated(
+    declared: &declared::Column,
+    place: Place,
+    found: &mut Vec<Finding>,
+) -> Option<Generated> {
+    let generated = declared.generated.as_ref()?;
+    let expression = fragments::expression(Fragment { sql: &generated.expression, place }, found)?;
+    Some(Generated { expression, stored: generated.stored })
+}
+
 /// Whether the SQL in `extra` gives the column a default or computes it.
 pub(crate) fn extra_gives_value(declared: &declared::Column) -> bool {
-    declared.extra.is_some() && {
-        let (column, _) = column(declared, Mapping::Narrow, Place::table(0), &mut Vec::new());
-        column.default.is_some() || column.auto_increment || column.generated.is_some()
+    if declared.extra.is_none() {
+        return false;
     }
+    let (column, _) = column(declared, Mapping::Narrow, Place::table(0), &mut Vec::new());
+    column.default.is_some() || column.auto_increment || column.generated.is_some()
 }
 
 /// Applies `unsigned` and `zerofill`, and reports the attributes that the type can't have.
@@ -135,11 +167,14 @@ fn fit_type(
         found.push(Finding::error(place.at(attribute), format!("`{name}` {what}")).help(help));
     };
     for (attribute, is_set) in [("unsigned", declared.unsigned), ("zerofill", declared.zerofill)] {
+        if !is_set {
+            continue;
+        }
         match &mut column.ty {
-            _ if !is_set => {}
             ColumnType::Integer { unsigned, zerofill, .. }
             | ColumnType::Decimal { unsigned, zerofill, .. }
             | ColumnType::Float { unsigned, zerofill, .. } => {
+                // `zerofill` implies `unsigned`.
                 *unsigned = true;
                 *zerofill |= declared.zerofill;
             }
@@ -159,6 +194,7 @@ fn fit_type(
 /// Gives `CURRENT_TIMESTAMP` without a precision that of its column.
 fn follow_precision(column: &mut Column, declared: &declared::Column) {
     let (ColumnType::DateTime(digits) | ColumnType::Timestamp(digits)) = column.ty else { return };
+    // The model doesn't tell `CURRENT_TIMESTAMP` from an explicit `CURRENT_TIMESTAMP(0)`.
     let in_seconds =
         matches!(&declared.default, Some(declared::DefaultValue::Sql(sql)) if sql.contains("(0)"));
     if column.default == Some(DefaultValue::CurrentTimestamp(0)) && !in_seconds {
@@ -173,20 +209,17 @@ fn follow_precision(column: &mut Column, declared: &declared::Column) {
 /// attribute already sets is an error.
 fn add_extra(column: &mut Column, sql: Fragment<'_>, found: &mut Vec<Finding>) -> Option<String> {
     let (extra, condition) = fragments::extra(sql, column, found)?;
-    let mut comment =
-        Some(std::mem::take(&mut column.comment)).filter(|comment| !comment.is_empty());
-    let mut options = Merger { place: sql.place, found };
-    options.merge("default", &mut column.default, extra.default);
-    options.merge("on_update", &mut column.on_update, extra.on_update);
-    options.merge(
-        "comment",
-        &mut comment,
-        Some(extra.comment).filter(|comment| !comment.is_empty()),
-    );
-    options.merge("charset", &mut column.charset, extra.charset);
-    options.merge("collation", &mut column.collation, extra.collation);
-    options.merge("generated", &mut column.generated, extra.generated);
-    options.merge("srid", &mut column.srid, extra.srid);
+    let mut comment = non_empty(std::mem::take(&mut column.comment));
+
+    let mut merger = Merger { place: sql.place, found };
+    merger.merge("default", &mut column.default, extra.default);
+    merger.merge("on_update", &mut column.on_update, extra.on_update);
+    merger.merge("comment", &mut comment, non_empty(extra.comment));
+    merger.merge("charset", &mut column.charset, extra.charset);
+    merger.merge("collation", &mut column.collation, extra.collation);
+    merger.merge("generated", &mut column.generated, extra.generated);
+    merger.merge("srid", &mut column.srid, extra.srid);
+
     column.comment = comment.unwrap_or_default();
     column.auto_increment |= extra.auto_increment;
     column.invisible |= extra.invisible;
@@ -194,13 +227,18 @@ fn add_extra(column: &mut Column, sql: Fragment<'_>, found: &mut Vec<Finding>) -
     condition
 }
 
-/// Adds the options in the SQL of an attribute to those that have attributes of their own.
+fn non_empty(text: String) -> Option<String> {
+    if text.is_empty() { None } else { Some(text) }
+}
+
+/// Merges the options in the SQL of `extra` or `options` with those that have their own attributes.
 pub(super) struct Merger<'a> {
     pub(super) place: Place,
     pub(super) found: &'a mut Vec<Finding>,
 }
 
 impl Merger<'_> {
+    /// Sets `own`, the value of `attribute`, to `added`. It is an error if both have a value.
     pub(super) fn merge<T>(&mut self, attribute: &str, own: &mut Option<T>, added: Option<T>) {
         if own.is_none() {
             *own = added;

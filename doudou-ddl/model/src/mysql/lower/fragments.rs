@@ -1,4 +1,6 @@
 //! Parses the SQL fragments in attributes.
+//!
+//! Clauses are put into a small `CREATE TABLE`, so that the reader of the server's tables parses them.
 
 use crate::declared::{Finding, Place};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, TableOptions};
@@ -13,6 +15,7 @@ pub(super) struct Fragment<'a> {
 
 /// Parses an expression and strips its outer parentheses.
 pub(super) fn expression(declared: Fragment<'_>, found: &mut Vec<Finding>) -> Option<String> {
+    // A default may be any expression, so its parser serves here too.
     match default_value(declared.sql) {
         Ok(Some(DefaultValue::Expression(text))) => Some(text),
         Ok(_) => Some(declared.sql.trim().to_owned()),

@@ -20,19 +20,22 @@ use crate::parallel;
 /// Returns the SQL that can't be read, and the attributes that the model has no place for.
 pub fn schema(declared: &[declared::Table]) -> Result<Schema, Vec<Conflict>> {
     let (tables, found): (Vec<_>, Vec<_>) = all(declared).into_iter().unzip();
-    let conflicts =
-        found.into_iter().flatten().map(|Finding { place, message, label, help, .. }| {
-            let table = &declared[place.table];
-            let column = match place.part {
-                Part::Column(at) => format!("column `{}`", table.columns[at].name),
-                _ => String::new(),
-            };
-            let mut parts = vec![column, message, label, help.unwrap_or_default()];
-            parts.retain(|part| !part.is_empty());
-            Conflict { table: table.name.clone(), message: parts.join(": ") }
-        });
-    let conflicts: Vec<_> = conflicts.collect();
+    let findings = found.into_iter().flatten();
+    let conflicts: Vec<_> = findings.map(|finding| to_conflict(finding, declared)).collect();
     if conflicts.is_empty() { Ok(Schema { tables, views: Vec::new() }) } else { Err(conflicts) }
+}
+
+/// Converts a finding about one of `tables`. A conflict has no place, so its text names the column.
+fn to_conflict(finding: Finding, tables: &[declared::Table]) -> Conflict {
+    let Finding { place, message, label, help, .. } = finding;
+    let table = &tables[place.table];
+    let column = match place.part {
+        Part::Column(at) => format!("column `{}`", table.columns[at].name),
+        _ => String::new(),
+    };
+    let mut parts = vec![column, message, label, help.unwrap_or_default()];
+    parts.retain(|part| !part.is_empty());
+    Conflict { table: table.name.clone(), message: parts.join(": ") }
 }
 
 /// Converts a table as far as that is possible.
@@ -43,68 +46,96 @@ pub fn lenient(declared: &declared::Table) -> Table {
 
 /// Returns the type of one column.
 pub fn type_of(table: &declared::Table, column: &declared::Column) -> super::model::ColumnType {
-    let mapping = if table.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
-    column::column(column, mapping, Place::table(0), &mut Vec::new()).0.ty
+    let (column, _) = column::column(column, mapping(table), Place::table(0), &mut Vec::new());
+    column.ty
 }
 
-/// Returns each table with what could not be converted.
+fn mapping(table: &declared::Table) -> Mapping {
+    if table.has_wide_columns { Mapping::Wide } else { Mapping::Narrow }
+}
+
+/// Returns each table with the findings about the parts that could not be converted.
 pub(crate) fn all(declared: &[declared::Table]) -> Vec<(Table, Vec<Finding>)> {
-    parallel::map(&declared.iter().enumerate().collect::<Vec<_>>(), |(at, declared)| {
+    let numbered: Vec<_> = declared.iter().enumerate().collect();
+    parallel::map(&numbered, |(at, declared)| {
         let mut found = Vec::new();
-        (table(declared, Place::table(*at), &mut found), found)
+        let table = table(declared, Place::table(*at), &mut found);
+        (table, found)
     })
 }
 
 fn table(declared: &declared::Table, place: Place, found: &mut Vec<Finding>) -> Table {
-    let unknown = [
+    let attributes = [
         ("schema", declared.namespace.is_some()),
         ("partition_of", declared.partition_of.is_some()),
         ("inherits", !declared.inherits.is_empty()),
         ("exclude", !declared.exclusions.is_empty()),
     ];
-    lacking(unknown, place, found);
-    let partitions = |sql| Fragment { sql, place: place.at("partition_by") };
-    let partitions = declared.partition_by.as_deref().map(partitions);
+    refuse_unsupported(attributes, place, found);
+
     let mut table = Table {
         name: declared.name.clone(),
         renamed_from: declared.renamed_from.clone(),
         options: options(declared, place.at("options"), found),
-        partitioning: partitions.and_then(|sql| fragments::partitioning(sql, found)),
         ..Table::default()
     };
-    let checks = declared.checks.iter().enumerate();
-    let checks =
-        checks.filter_map(|(at, check)| keys::check(check, place.of(Part::Check(at)), found));
-    let (mut of_fields, of_struct): (Vec<_>, _) = checks.partition(|check| check.column.is_some());
-    table.checks = of_struct;
-    let mapping = if declared.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
-    for (at, field) in declared.columns.iter().enumerate() {
-        let place = place.of(Part::Column(at));
-        lacking([("sequence", field.sequence.is_some())], place, found);
-        let (column, extra) = column::column(field, mapping, place, found);
-        let name = || Some(field.name.clone());
-        let extra = extra.map(|expression| Check {
-            name: None,
-            expression,
-            enforced: true,
-            column: name(),
-        });
-        let own = of_fields.iter().position(|check| check.column.as_ref() == Some(&field.name));
-        let mut check = own.map(|at| of_fields.remove(at));
-        Merger { place: place.at("extra"), found }.merge("check", &mut check, extra);
-        table.checks.extend(check);
-        table.columns.push(column);
+    if let Some(sql) = &declared.partition_by {
+        let fragment = Fragment { sql, place: place.at("partition_by") };
+        table.partitioning = fragments::partitioning(fragment, found);
     }
-    for index in declared.keys().enumerate().filter(|(_, index)| is_held(index)) {
-        match keys::index(index, place, found) {
-            key if key.kind == IndexKind::Primary => table.primary_key = Some(key),
-            index => table.indexes.push(index),
+    add_columns_and_checks(&mut table, declared, place, found);
+
+    for (at, index) in declared.keys().enumerate().filter(|(_, index)| is_held(index)) {
+        let index = keys::index(at, index, place, found);
+        if index.kind == IndexKind::Primary {
+            table.primary_key = Some(index);
+        } else {
+            table.indexes.push(index);
         }
     }
     for (at, key) in declared.foreign_keys.iter().enumerate() {
         table.foreign_keys.push(keys::foreign_key(key, place.of(Part::ForeignKey(at)), found));
     }
     table
+}
+
+/// Converts the columns and the checks together, because the `extra` of a column may hold a check.
+/// The checks of the struct come first, then those of the fields in order.
+fn add_columns_and_checks(
+    table: &mut Table,
+    declared: &declared::Table,
+    place: Place,
+    found: &mut Vec<Finding>,
+) {
+    let mut field_checks = Vec::new();
+    for (at, check) in declared.checks.iter().enumerate() {
+        let Some(check) = keys::check(check, place.of(Part::Check(at)), found) else { continue };
+        if check.column.is_some() {
+            field_checks.push(check);
+        } else {
+            table.checks.push(check);
+        }
+    }
+
+    for (at, field) in declared.columns.iter().enumerate() {
+        let place = place.of(Part::Column(at));
+        refuse_unsupported([("sequence", field.sequence.is_some())], place, found);
+        let (column, extra_condition) = column::column(field, mapping(declared), place, found);
+        table.columns.push(column);
+
+        // A column has at most one check, from either `check` or `extra`.
+        let position =
+            field_checks.iter().position(|check| check.column.as_ref() == Some(&field.name));
+        let mut check = position.map(|position| field_checks.remove(position));
+        let extra_check = extra_condition.map(|expression| Check {
+            name: None,
+            expression,
+            enforced: true,
+            column: Some(field.name.clone()),
+        });
+        Merger { place: place.at("extra"), found }.merge("check", &mut check, extra_check);
+        table.checks.extend(check);
+    }
 }
 
 fn options(declared: &declared::Table, place: Place, found: &mut Vec<Finding>) -> TableOptions {
@@ -116,8 +147,9 @@ fn options(declared: &declared::Table, place: Place, found: &mut Vec<Finding>) -
         row_format: declared.row_format.as_deref().map(str::to_ascii_uppercase),
         more: Vec::new(),
     };
-    let sql = declared.options.as_deref().map(|sql| Fragment { sql, place });
-    let Some(added) = sql.and_then(|sql| fragments::options(sql, found)) else { return options };
+    let Some(sql) = &declared.options else { return options };
+    let Some(added) = fragments::options(Fragment { sql, place }, found) else { return options };
+
     let mut merger = Merger { place, found };
     merger.merge("engine", &mut options.engine, added.engine);
     merger.merge("charset", &mut options.charset, added.charset);
@@ -129,8 +161,9 @@ fn options(declared: &declared::Table, place: Place, found: &mut Vec<Finding>) -
     TableOptions { more: added.more, ..options }
 }
 
-/// Reports the attributes that are set, although the model has no place for them.
-fn lacking(
+/// Reports the attributes that are set, although only PostgreSQL has them. Each attribute is given
+/// as its name and whether it is set.
+fn refuse_unsupported(
     attributes: impl IntoIterator<Item = (&'static str, bool)>,
     place: Place,
     found: &mut Vec<Finding>,

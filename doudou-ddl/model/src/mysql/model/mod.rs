@@ -276,20 +276,28 @@ impl Index {
         }
     }
 
-    /// Returns the condition of a partial unique index. It is kept in a last part that is `NULL` for
-    /// all other rows, so that they are no duplicates.
+    /// Returns the condition of a partial unique index.
+    ///
+    /// Such an index has an extra last part, `CASE WHEN condition THEN 1 END`. That is `NULL` for
+    /// all rows outside the condition, so they never count as duplicates.
     #[doc(hidden)]
     pub fn condition(&self) -> Option<&str> {
+        const START: &str = "case when ";
+        const END: &str = " then 1 end";
+
         let [_, .., last] = &self.parts[..] else { return None };
         let IndexKey::Expression(sql) = &last.key else { return None };
+        if self.kind != IndexKind::Unique || last.descending {
+            return None;
+        }
+
         let sql = sql.strip_prefix('(').and_then(|sql| sql.strip_suffix(')')).unwrap_or(sql);
-        let (start, rest) = sql.split_at_checked("case when ".len())?;
-        let (condition, end) =
-            rest.split_at_checked(rest.len().checked_sub(" then 1 end".len())?)?;
-        let is_condition = start.eq_ignore_ascii_case("case when ")
-            && end.eq_ignore_ascii_case(" then 1 end")
+        let (start, rest) = sql.split_at_checked(START.len())?;
+        let (condition, end) = rest.split_at_checked(rest.len().checked_sub(END.len())?)?;
+        let is_single_case = start.eq_ignore_ascii_case(START)
+            && end.eq_ignore_ascii_case(END)
             && !condition.to_ascii_lowercase().contains(" when ");
-        (is_condition && self.kind == IndexKind::Unique && !last.descending).then_some(condition)
+        is_single_case.then_some(condition)
     }
 
     /// Returns the indexed columns, skipping expression parts.

@@ -38,12 +38,19 @@ impl ForeignKey {
     #[doc(hidden)]
     pub fn has_generated_name(&self) -> bool {
         let name = self.name.to_lowercase();
+        if !name.starts_with("fk_") {
+            return false;
+        }
+
+        // The default and the qualified name differ only in the owner that follows `fk`.
         let default = self.default_name().to_lowercase();
-        let is_hash =
-            |end: &str| end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit());
-        name.starts_with("fk_")
-            && (name.ends_with(&default["fk".len()..])
-                || name.rsplit('_').next().is_some_and(is_hash))
+        if name.ends_with(&default["fk".len()..]) {
+            return true;
+        }
+
+        // The third form ends in a hash.
+        let end = name.rsplit('_').next().unwrap_or_default();
+        end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())
     }
 
     /// Returns `n` if the server named this key of the table `owner`: `<owner>_ibfk_<n>`.
@@ -73,12 +80,17 @@ impl Check {
     }
 }
 
-fn server_number(name: &str, owner: &str, kind: &str) -> Option<u32> {
-    name.rsplit_once(kind).filter(|(table, _)| same_name(table, owner))?.1.parse().ok()
+/// Returns `n` if `name` is `<owner><infix><n>`.
+fn server_number(name: &str, owner: &str, infix: &str) -> Option<u32> {
+    let (table, number) = name.rsplit_once(infix)?;
+    if !same_name(table, owner) {
+        return None;
+    }
+    number.parse().ok()
 }
 
 impl Table {
-    /// Returns the end that a constraint's stated name gets if another installation has that name.
+    /// Returns the suffix for a constraint's stated name if another installation has that name.
     #[doc(hidden)]
     pub fn name_suffix(&self) -> String {
         format!("_{:08x}", names::hash([&*self.name.to_lowercase()]))

@@ -90,21 +90,22 @@ pub(super) fn rename_collation(name: &mut String, charset: &str, server: &Server
 
 /// Returns the server's name for the three-byte UTF-8 charset.
 fn utf8mb3(server: &Server, known: impl Fn(&str) -> bool) -> &'static str {
-    let new = server.mysql(8, 0, 30) || server.mariadb(10, 6, 0);
     match (known("utf8mb3"), known("utf8")) {
         (true, false) => "utf8mb3",
         (false, true) => "utf8",
-        _ if new => "utf8mb3",
+        // If the server lists both names or neither, its version decides.
+        _ if server.mysql(8, 0, 30) || server.mariadb(10, 6, 0) => "utf8mb3",
         _ => "utf8",
     }
 }
 
 /// Returns the default collation of a charset.
 fn default_collation(charset: &str, server: &Server) -> Option<String> {
-    let mut collation = server.charsets.defaults.get(charset).cloned().or_else(|| {
-        let own = charset == server.charset;
-        own.then(|| server.collation.clone())
-    })?;
+    let mut collation = match server.charsets.defaults.get(charset) {
+        Some(default) => default.clone(),
+        None if charset == server.charset => server.collation.clone(),
+        None => return None,
+    };
     rename_collation(&mut collation, charset, server);
     Some(collation)
 }

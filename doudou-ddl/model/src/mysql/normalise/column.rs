@@ -9,6 +9,7 @@ use crate::mysql::sql::canonical_expression;
 
 /// Normalises the type, charset, default and generation expression.
 pub(super) fn normalise(column: &mut Column, inherited: Text<'_>, server: &Server) {
+    // Before 10.4.3, MariaDB adds no check by which a JSON column could be told from a text.
     if column.ty == ColumnType::Json && server.is_mariadb() && !server.mariadb(10, 4, 3) {
         as_text(column);
     }
@@ -16,17 +17,21 @@ pub(super) fn normalise(column: &mut Column, inherited: Text<'_>, server: &Serve
         charset::normalise(&mut column.charset, &mut column.collation, inherited, server);
         types::without_text(&mut column.ty, column.charset.as_deref());
     }
+    // Test again, because the charset `binary` turns a text type into a binary one.
     if !column.ty.has_charset() {
         column.charset = None;
         column.collation = None;
     }
     types::normalise(&mut column.ty, server);
+
     if let Some(value) = column.default.take() {
         column.default = default::normalise(value, &column.ty, server);
     }
     column.on_update = column.on_update.map(|digits| default::clock(digits, &column.ty, server));
+
     if let Some(generated) = &mut column.generated {
         generated.expression = canonical_expression(&generated.expression);
+        // MariaDB has no `NOT NULL` for generated columns.
         column.nullable |= server.is_mariadb();
         column.default = None;
         column.on_update = None;
@@ -64,14 +69,16 @@ pub(super) fn add_timestamp_defaults(columns: &mut [Column], server: &Server) {
         ColumnType::Timestamp(digits) => Some((column, digits)),
         _ => None,
     });
-    for (place, (column, digits)) in timestamps.enumerate() {
-        let updated = column.on_update.is_some();
-        let explicit = server.explicit_timestamps && !(updated && server.is_mariadb());
-        let specified = column.nullable || column.default.is_some() || column.generated.is_some();
-        if explicit || specified {
+    for (position, (column, digits)) in timestamps.enumerate() {
+        let has_on_update = column.on_update.is_some();
+        let server_adds_default =
+            !server.explicit_timestamps || (has_on_update && server.is_mariadb());
+        let has_value = column.nullable || column.default.is_some() || column.generated.is_some();
+        if !server_adds_default || has_value {
             continue;
         }
-        if place == 0 && !updated {
+
+        if position == 0 && !has_on_update {
             column.default = Some(DefaultValue::CurrentTimestamp(digits));
             column.on_update = Some(digits);
             continue;

@@ -41,6 +41,7 @@ pub(super) fn clock(digits: u8, ty: &ColumnType, server: &Server) -> u8 {
     }
 }
 
+/// Converts a literal to the form of the column's type. Returns `None` if that isn't possible.
 fn by_type(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<DefaultValue> {
     Some(match ty {
         ColumnType::Bit(_) => DefaultValue::Bits(bits(value)?),
@@ -51,12 +52,12 @@ fn by_type(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<Def
         | ColumnType::Text(_)
         | ColumnType::Enum(_)
         | ColumnType::Set(_)
-        | ColumnType::Json => DefaultValue::Literal(in_text(&text(value)?, ty)),
-        _ => DefaultValue::Literal(in_number_or_time(value, ty, server)?),
+        | ColumnType::Json => DefaultValue::Literal(stored_text(&text(value)?, ty)),
+        _ => DefaultValue::Literal(stored_number_or_time(value, ty, server)?),
     })
 }
 
-fn in_text(text: &str, ty: &ColumnType) -> String {
+fn stored_text(text: &str, ty: &ColumnType) -> String {
     match ty {
         ColumnType::Char(_) => text.trim_end_matches(' ').to_owned(),
         ColumnType::Enum(members) => member(text, members).unwrap_or(text).to_owned(),
@@ -65,10 +66,10 @@ fn in_text(text: &str, ty: &ColumnType) -> String {
     }
 }
 
-fn in_number_or_time(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<String> {
+fn stored_number_or_time(value: &DefaultValue, ty: &ColumnType, server: &Server) -> Option<String> {
     let text = match value {
         DefaultValue::Literal(text) => text.trim(),
-        value => return in_number_or_time(&plain_number(value)?, ty, server),
+        value => return stored_number_or_time(&plain_number(value)?, ty, server),
     };
     match ty {
         ColumnType::Integer { .. } => number::decimal(text, 0),
@@ -105,8 +106,10 @@ fn bits(value: &DefaultValue) -> Option<u64> {
 }
 
 fn big_endian(bytes: &[u8]) -> Option<u64> {
-    let short = bytes.len() <= 8;
-    short.then(|| bytes.iter().fold(0, |number, &byte| number << 8 | u64::from(byte)))
+    if bytes.len() > 8 {
+        return None;
+    }
+    Some(bytes.iter().fold(0, |number, &byte| number << 8 | u64::from(byte)))
 }
 
 fn bytes(value: &DefaultValue) -> Option<Vec<u8>> {
@@ -114,6 +117,7 @@ fn bytes(value: &DefaultValue) -> Option<Vec<u8>> {
         DefaultValue::Literal(text) => Some(text.clone().into_bytes()),
         DefaultValue::Bytes(bytes) => Some(bytes.clone()),
         DefaultValue::Bits(bits) => {
+            // Drop the leading zero bytes, but keep one byte for the number 0.
             let zeros = bits.leading_zeros().min(56) as usize / 8;
             Some(bits.to_be_bytes().into_iter().skip(zeros).collect())
         }

@@ -1,7 +1,7 @@
 //! The collation of text for which the struct states none.
 //!
 //! The server would use the *implied* collation: that of the database, or the default of a stated
-//! `utf8mb4`. It is replaced if its charset lacks characters or it takes all emoji for equal.
+//! `utf8mb4`. It is replaced if its charset lacks characters, or if it treats all emoji as equal.
 
 use std::collections::HashMap;
 
@@ -21,6 +21,7 @@ const GENERAL: [&str; 5] = [
     "utf8mb4_unicode_ci",
 ];
 
+/// The implied collations of a database, and how often its columns use each collation.
 #[derive(Debug)]
 pub struct Defaults<'a> {
     server: &'a Server,
@@ -34,11 +35,11 @@ pub struct Defaults<'a> {
 
 impl<'a> Defaults<'a> {
     pub fn new(server: &'a Server) -> Self {
-        let of = |charset, collation| {
-            effective_collation(Some(charset), collation, &server.collation, server)
-        };
-        let database = of(&server.charset, Some(&*server.collation));
-        Self { server, database, utf8mb4: of("utf8mb4", None), uses: HashMap::new() }
+        let inherited = server.collation.as_str();
+        let database =
+            effective_collation(Some(&server.charset), Some(inherited), inherited, server);
+        let utf8mb4 = effective_collation(Some("utf8mb4"), None, inherited, server);
+        Self { server, database, utf8mb4, uses: HashMap::new() }
     }
 
     pub fn count_use(&mut self, collation: String) {
@@ -53,35 +54,40 @@ impl<'a> Defaults<'a> {
     /// collations of one charset, so the one that other columns have wins.
     pub fn for_new<'s>(&'s self, implied: &'s str) -> &'s str {
         if holds_all_characters(implied) {
-            let uses = self.uses(implied);
-            let better = self
-                .successor(implied)
-                .filter(|successor| uses == 0 || self.uses(successor) > uses);
-            return better.unwrap_or(implied);
+            let Some(successor) = self.successor(implied) else { return implied };
+            let implied_uses = self.uses(implied);
+            let prefers_successor = implied_uses == 0 || self.uses(successor) > implied_uses;
+            return if prefers_successor { successor } else { implied };
         }
+
+        // The charset lacks characters. Use utf8mb4, and ignore case only if `implied` does.
         if !implied.ends_with("_ci") {
             return BINARY;
         }
         let used = GENERAL.into_iter().filter(|collation| self.uses(collation) > 0);
-        used.max_by_key(|collation| self.uses(collation))
-            .unwrap_or_else(|| self.for_new(&self.utf8mb4))
+        let most_used = used.max_by_key(|collation| self.uses(collation));
+        most_used.unwrap_or_else(|| self.for_new(&self.utf8mb4))
     }
 
     /// Whether existing text keeps its collation: it is the implied one, or one that
     /// [`for_new`](Self::for_new) may have chosen.
     pub fn keeps(&self, implied: &str, existing: &str) -> bool {
-        existing == implied
-            || match (holds_all_characters(implied), implied.ends_with("_ci")) {
-                (true, _) => self.successor(implied) == Some(existing),
-                (false, true) => GENERAL.contains(&existing),
-                (false, false) => existing == BINARY,
-            }
+        if existing == implied {
+            true
+        } else if holds_all_characters(implied) {
+            self.successor(implied) == Some(existing)
+        } else if implied.ends_with("_ci") {
+            GENERAL.contains(&existing)
+        } else {
+            existing == BINARY
+        }
     }
 
-    /// Whether a column may have got its collation in a table with `of_table`, under any default of
-    /// the database.
+    /// Whether a column without a stated collation may have got `existing`, under any default of the
+    /// database. `of_table` is the collation of its table.
     pub fn may_have_chosen(&self, of_table: &str, existing: &str) -> bool {
-        self.keeps(of_table, existing) || GENERAL.contains(&of_table) && GENERAL.contains(&existing)
+        let are_both_general = GENERAL.contains(&of_table) && GENERAL.contains(&existing);
+        self.keeps(of_table, existing) || are_both_general
     }
 
     /// Returns the replacement for a collation in which all characters above U+FFFF are equal.
@@ -97,8 +103,8 @@ impl<'a> Defaults<'a> {
     }
 }
 
-/// Whether a table without a stated collation may get another one than the database's default,
-/// although that is of utf8mb4.
+/// Whether the database's default collation is one of utf8mb4 that has a successor. A table without
+/// a stated collation may then get that successor instead.
 pub fn replaces_default_collation(server: &Server) -> bool {
     let defaults = Defaults::new(server);
     defaults.successor(&defaults.database).is_some()

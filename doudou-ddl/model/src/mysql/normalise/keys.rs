@@ -15,22 +15,29 @@ pub(super) fn normalise(table: &mut Table, server: &Server) {
     for index in table.primary_key.iter_mut().chain(&mut table.indexes) {
         context.normalise(index);
     }
-    let is_default = |action: &mut Action| match action {
-        Action::Restrict | Action::NoAction => true,
-        // MariaDB's InnoDB restricts instead.
-        Action::SetDefault => server.is_mariadb(),
-        Action::Cascade | Action::SetNull => false,
-    };
+
     for key in &mut table.foreign_keys {
-        key.on_delete.take_if(is_default);
-        key.on_update.take_if(is_default);
+        key.on_delete.take_if(|action| is_default_action(*action, server));
+        key.on_update.take_if(|action| is_default_action(*action, server));
         for name in &mut key.columns {
             respell(name, &table.columns);
         }
     }
+
+    // The order matters: an engine that ignores a foreign key still gets its index.
     add_implicit_indexes(table, server);
     if table.options.engine.as_deref().is_some_and(ignores_foreign_keys) {
         table.foreign_keys.clear();
+    }
+}
+
+/// Whether an action is equivalent to stating none.
+fn is_default_action(action: Action, server: &Server) -> bool {
+    match action {
+        Action::Restrict | Action::NoAction => true,
+        // MariaDB's InnoDB restricts instead.
+        Action::SetDefault => server.is_mariadb(),
+        Action::Cascade | Action::SetNull => false,
     }
 }
 
@@ -51,17 +58,19 @@ struct IndexContext<'a> {
 
 impl IndexContext<'_> {
     fn normalise(&self, index: &mut Index) {
-        let tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
+        // Full-text and spatial indexes have no method, no prefixes and no order.
+        let is_ordinary = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
         for part in &mut index.parts {
-            self.normalise_part(part, tree);
+            self.normalise_part(part, is_ordinary);
         }
+        self.normalise_block_size(index);
+
         if let Some(method) = &mut index.method {
             method.make_ascii_uppercase();
         }
-        if !tree {
+        if !is_ordinary {
             index.method = None;
         }
-        self.normalise_block_size(index);
         if index.method.is_none() && self.is_hashed(index) {
             index.method = Some("HASH".to_owned());
         }
@@ -69,7 +78,7 @@ impl IndexContext<'_> {
         index.method.take_if(|method| method == default);
     }
 
-    fn normalise_part(&self, part: &mut IndexPart, tree: bool) {
+    fn normalise_part(&self, part: &mut IndexPart, is_ordinary: bool) {
         let column = match &mut part.key {
             IndexKey::Expression(text) => {
                 *text = canonical_expression(text);
@@ -77,8 +86,10 @@ impl IndexContext<'_> {
             }
             IndexKey::Column(name) => respell(name, self.columns),
         };
-        part.descending &= tree && self.keeps_order();
-        if !tree || column.is_some_and(|column| covers(part.prefix, &column.ty)) {
+        if !is_ordinary || !self.keeps_order() {
+            part.descending = false;
+        }
+        if !is_ordinary || column.is_some_and(|column| covers(part.prefix, &column.ty)) {
             part.prefix = None;
         }
     }
@@ -99,10 +110,9 @@ impl IndexContext<'_> {
     /// Returns the method that is equivalent to omitting `USING`. MySQL builds a B-tree if the
     /// engine has no hash indexes.
     fn default_method(&self, index: &Index) -> &'static str {
-        let hashes = matches!(self.engine, "MEMORY" | "ndbcluster");
-        let asked = index.method.as_deref() == Some("HASH");
-        let made_tree = asked && !self.server.is_mariadb();
-        if hashes || made_tree { "HASH" } else { "BTREE" }
+        let engine_hashes = matches!(self.engine, "MEMORY" | "ndbcluster");
+        let hash_is_ignored = index.method.as_deref() == Some("HASH") && !self.server.is_mariadb();
+        if engine_hashes || hash_is_ignored { "HASH" } else { "BTREE" }
     }
 
     /// Whether MariaDB uses a hash because the unique key is too long for a B-tree.
@@ -115,28 +125,28 @@ impl IndexContext<'_> {
         if index.kind != IndexKind::Unique || !self.server.mariadb(10, 4, 0) {
             return false;
         }
-        let bytes = index.parts.iter().map(|part| self.bytes(part));
-        bytes.sum::<Option<u64>>().is_none_or(|bytes| bytes > longest)
+        // One unlimited part makes the sum `None`.
+        let key_bytes: Option<u64> = index.parts.iter().map(|part| self.bytes(part)).sum();
+        key_bytes.is_none_or(|bytes| bytes > longest)
     }
 
     /// Returns the maximum size of a key part in bytes, or `None` if it is unlimited.
     fn bytes(&self, part: &IndexPart) -> Option<u64> {
         let IndexKey::Column(name) = &part.key else { return Some(0) };
         let Some(column) = find(name, self.columns) else { return Some(0) };
-        let width = |column: &Column| {
-            let widths = &self.server.charsets.widths;
-            let width = column.charset.as_ref().and_then(|charset| widths.get(charset));
-            u64::from(width.copied().unwrap_or(1))
-        };
         let length = match (&column.ty, part.prefix) {
             (ColumnType::Blob(_) | ColumnType::Text(_) | ColumnType::Json, None) => return None,
             (_, Some(prefix)) => prefix,
             (ty, None) => match length(ty) {
                 Some(length) => length,
+                // An estimate for the types without a length, such as numbers and times.
                 None => return Some(8),
             },
         };
-        Some(u64::from(length) * width(column))
+
+        let widths = &self.server.charsets.widths;
+        let width = column.charset.as_ref().and_then(|charset| widths.get(charset));
+        Some(u64::from(length) * u64::from(width.copied().unwrap_or(1)))
     }
 }
 
@@ -172,39 +182,41 @@ fn respell<'a>(name: &mut String, columns: &'a [Column]) -> Option<&'a Column> {
 
 /// Adds the implicit index of each foreign key that no index covers.
 fn add_implicit_indexes(table: &mut Table, server: &Server) {
-    let made: Vec<Index> = table
-        .foreign_keys
-        .iter()
-        .enumerate()
-        .filter(|(place, key)| !is_served(*place, key, table, server))
-        .map(|(_, key)| {
+    let mut implicit = Vec::new();
+    for (position, key) in table.foreign_keys.iter().enumerate() {
+        if !is_served(position, key, table, server) {
             let columns = key.columns.iter().map(String::as_str);
-            Index::new(&*key.name, IndexKind::Plain, columns)
-        })
-        .collect();
-    table.indexes.extend(made);
+            implicit.push(Index::new(&*key.name, IndexKind::Plain, columns));
+        }
+    }
+    table.indexes.extend(implicit);
 }
 
 /// Whether an index starts with the key's columns. The implicit index of a longer foreign key, or
 /// of a later one on the same columns, counts too.
-fn is_served(place: usize, key: &ForeignKey, table: &Table, server: &Server) -> bool {
+fn is_served(position: usize, key: &ForeignKey, table: &Table, server: &Server) -> bool {
     let mut indexes = table.primary_key.iter().chain(&table.indexes);
-    indexes.any(|index| serves(index, key, server))
-        || table.foreign_keys.iter().enumerate().any(|(other_place, other)| {
-            let more = other.columns.len() > key.columns.len();
-            let begins = other.columns.starts_with(&key.columns);
-            begins && (more || other_place > place)
-        })
+    if indexes.any(|index| serves(index, key, server)) {
+        return true;
+    }
+    table.foreign_keys.iter().enumerate().any(|(other_position, other)| {
+        let is_longer = other.columns.len() > key.columns.len();
+        let is_later = other_position > position;
+        other.columns.starts_with(&key.columns) && (is_longer || is_later)
+    })
 }
 
+/// Whether the index is a B-tree that starts with the key's whole columns.
 fn serves(index: &Index, key: &ForeignKey, server: &Server) -> bool {
-    let tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)
+    let is_tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)
         && index.method.as_deref() != Some("HASH");
-    tree && index.parts.len() >= key.columns.len()
-        && index.parts.iter().zip(&key.columns).all(|(part, column)| {
-            // Only MariaDB can use a descending index for a foreign key.
-            let ordered = !part.descending || server.is_mariadb();
-            let whole = part.prefix.is_none() && ordered;
-            whole && matches!(&part.key, IndexKey::Column(name) if name == column)
-        })
+    if !is_tree || index.parts.len() < key.columns.len() {
+        return false;
+    }
+    index.parts.iter().zip(&key.columns).all(|(part, column)| {
+        let is_same_column = matches!(&part.key, IndexKey::Column(name) if name == column);
+        // Only MariaDB can use a descending index for a foreign key.
+        let has_usable_order = !part.descending || server.is_mariadb();
+        is_same_column && part.prefix.is_none() && has_usable_order
+    })
 }

@@ -8,57 +8,73 @@ pub(super) fn decimal(text: &str, scale: u8) -> Option<String> {
     {
         return Some(number.to_string());
     }
-    let scale = usize::from(scale);
-    let (negative, digits, point) = digits(text)?;
-    let kept = point + i64::try_from(scale).ok()?;
-    let mut digits = at_least(&digits, kept);
-    let kept = usize::try_from(kept.max(0)).ok()?;
-    let up = digits.get(kept).is_some_and(|&digit| digit >= b'5') && point >= -(scale as i64);
-    digits.truncate(kept);
-    // A leading zero absorbs the carry and turns `.5` into `0.5`.
-    let missing = (scale + 1).saturating_sub(digits.len()).max(1);
-    digits.splice(0..0, std::iter::repeat_n(b'0', missing));
-    if up {
-        carry(&mut digits);
-    }
-    let zero = digits.iter().all(|&digit| digit == b'0');
-    let digits = String::from_utf8(digits).ok()?;
-    let (whole, fraction) = digits.split_at_checked(digits.len() - scale)?;
+
+    let number = Number::parse(text)?;
+    let digits = number.rounded_digits(scale)?;
+    let is_zero = digits.bytes().all(|digit| digit == b'0');
+    let (whole, fraction) = digits.split_at_checked(digits.len() - usize::from(scale))?;
+
+    let sign = if number.is_negative && !is_zero { "-" } else { "" };
     let whole = whole.trim_start_matches('0');
-    let sign = if negative && !zero { "-" } else { "" };
     let whole = if whole.is_empty() { "0" } else { whole };
     let point = if scale == 0 { "" } else { "." };
     Some(format!("{sign}{whole}{point}{fraction}"))
 }
 
-/// Parses a number into its sign, its digits and the position of the decimal point.
-fn digits(text: &str) -> Option<(bool, Vec<u8>, i64)> {
-    let negative = text.starts_with('-');
-    let text = text.strip_prefix(['-', '+']).unwrap_or(text);
-    let (mantissa, exponent) = match text.split_once(['e', 'E']) {
-        Some((mantissa, exponent)) => (mantissa, exponent.parse::<i16>().ok()?),
-        None => (text, 0),
-    };
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let digits: Vec<u8> = whole.bytes().chain(fraction.bytes()).collect();
-    let number = !digits.is_empty() && digits.iter().all(u8::is_ascii_digit);
-    // No type holds more digits than this.
-    let in_range = exponent.unsigned_abs() <= 400 && digits.len() <= 1000;
-    let point = i64::try_from(whole.len()).ok()? + i64::from(exponent);
-    (number && in_range).then_some((negative, digits, point))
+/// A number in decimal digits.
+struct Number {
+    is_negative: bool,
+    /// The ASCII digits, without the decimal point.
+    digits: Vec<u8>,
+    /// The number of digits before the point. An exponent can move it outside of `digits`.
+    point: i64,
 }
 
-/// Pads the digits with trailing zeros to `length`.
-fn at_least(digits: &[u8], length: i64) -> Vec<u8> {
-    let mut digits = digits.to_vec();
-    let length = usize::try_from(length).unwrap_or(0);
-    if digits.len() < length {
-        digits.resize(length, b'0');
+impl Number {
+    fn parse(text: &str) -> Option<Self> {
+        let is_negative = text.starts_with('-');
+        let text = text.strip_prefix(['-', '+']).unwrap_or(text);
+        let (mantissa, exponent) = match text.split_once(['e', 'E']) {
+            Some((mantissa, exponent)) => (mantissa, exponent.parse::<i16>().ok()?),
+            None => (text, 0),
+        };
+        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+        let digits: Vec<u8> = whole.bytes().chain(fraction.bytes()).collect();
+        if digits.is_empty() || !digits.iter().all(u8::is_ascii_digit) {
+            return None;
+        }
+        // No type holds more digits than this.
+        if exponent.unsigned_abs() > 400 || digits.len() > 1000 {
+            return None;
+        }
+
+        let point = i64::try_from(whole.len()).ok()? + i64::from(exponent);
+        Some(Self { is_negative, digits, point })
     }
-    digits
+
+    /// Returns the digits after rounding: at least one before the point, and `scale` after it.
+    fn rounded_digits(&self, scale: u8) -> Option<String> {
+        let mut digits = Vec::new();
+        let mut rounds_up = false;
+        // The count is negative if the first dropped place is a zero before all written digits.
+        if let Ok(kept) = usize::try_from(self.point + i64::from(scale)) {
+            rounds_up = self.digits.get(kept).is_some_and(|&digit| digit >= b'5');
+            digits.clone_from(&self.digits);
+            digits.resize(kept, b'0');
+        }
+
+        // A leading zero absorbs the carry and turns `.5` into `0.5`.
+        let leading_zeros = (usize::from(scale) + 1).saturating_sub(digits.len()).max(1);
+        digits.splice(0..0, std::iter::repeat_n(b'0', leading_zeros));
+        if rounds_up {
+            add_one(&mut digits);
+        }
+        String::from_utf8(digits).ok()
+    }
 }
 
-fn carry(digits: &mut [u8]) {
+/// Adds one to the last of the ASCII digits, with carry.
+fn add_one(digits: &mut [u8]) {
     for digit in digits.iter_mut().rev() {
         if *digit < b'9' {
             *digit += 1;

@@ -9,10 +9,11 @@ pub(super) fn normalise(options: &mut TableOptions, server: &Server) {
     let engine = options.engine.as_ref().unwrap_or(&server.engine);
     options.engine = Some(engine_name(engine).to_owned());
 
-    let mut inherited = (server.charset.clone(), server.collation.clone());
-    charset::rename_charset(&mut inherited.0, server);
-    charset::rename_collation(&mut inherited.1, &inherited.0, server);
-    let inherited = Text { charset: &inherited.0, collation: &inherited.1 };
+    let mut database_charset = server.charset.clone();
+    let mut database_collation = server.collation.clone();
+    charset::rename_charset(&mut database_charset, server);
+    charset::rename_collation(&mut database_collation, &database_charset, server);
+    let inherited = Text { charset: &database_charset, collation: &database_collation };
     charset::normalise(&mut options.charset, &mut options.collation, inherited, server);
 
     if let Some(format) = &mut options.row_format {
@@ -96,7 +97,7 @@ fn normalise_option(name: &mut String, value: &mut String) {
 
 /// Whether the value is equivalent to omitting the option.
 fn is_default(name: &str, value: &str, engine: &str) -> bool {
-    let none = match name {
+    let default = match name {
         "AUTO_INCREMENT" => return true,
         "AUTOEXTEND_SIZE" | "AVG_ROW_LENGTH" | "CHECKSUM" | "DELAY_KEY_WRITE" | "ENCRYPTED"
         | "KEY_BLOCK_SIZE" | "MAX_ROWS" | "MIN_ROWS" | "PAGE_COMPRESSED" => "0",
@@ -111,7 +112,7 @@ fn is_default(name: &str, value: &str, engine: &str) -> bool {
         "UNION" => "()",
         _ => "DEFAULT",
     };
-    value == none || value.eq_ignore_ascii_case("DEFAULT")
+    value == default || value.eq_ignore_ascii_case("DEFAULT")
 }
 
 /// Expands a MySQL size suffix: `4M` → 4194304.

@@ -39,11 +39,18 @@ fn canonical_partitioning(clause: &str) -> String {
     const COMMENT: &str = " comment = '";
     let clause = canonical_expression(clause).replace(" key algorithm = 2 (", " key (");
     let clause = clause.replace(" comment '", COMMENT);
-    let parts = clause.split(COMMENT).enumerate().map(|(n, part)| match part.split_once('\'') {
-        Some((comment, rest)) if n > 0 => format!("{}'{rest}", as_utf8mb3(comment)),
-        _ => part.to_owned(),
-    });
-    parts.collect::<Vec<_>>().join(COMMENT)
+
+    // Each piece after the first begins with the text of a comment.
+    let mut pieces = clause.split(COMMENT);
+    let mut canonical = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        canonical.push_str(COMMENT);
+        match piece.split_once('\'') {
+            Some((comment, rest)) => canonical += &format!("{}'{rest}", as_utf8mb3(comment)),
+            None => canonical += piece,
+        }
+    }
+    canonical
 }
 
 /// Converts comments to utf8mb3, in which the servers store them.
@@ -78,16 +85,22 @@ fn fold_json(table: &mut Table, server: &Server) {
         let Some(name) = &check.column else { return true };
         let column = columns.iter_mut().find(|column| same_name(&column.name, name));
         let Some(column) = column else { return true };
-        let binary = column.collation.as_deref() == Some("utf8mb4_bin");
-        let is_text = column.ty == ColumnType::Text(Size::Long) && binary;
         let is_json = column.ty == ColumnType::Json;
-        let checked = is_json_valid(&check.expression, name);
-        if checked && is_text {
-            column.ty = ColumnType::Json;
-        } else if !checked && is_json {
-            column::as_text(column);
+        if !is_json_valid(&check.expression, name) {
+            if is_json {
+                column::as_text(column);
+            }
+            return true;
         }
-        !(checked && (is_text || is_json))
+
+        let is_stored_like_json = column.ty == ColumnType::Text(Size::Long)
+            && column.collation.as_deref() == Some("utf8mb4_bin");
+        if is_json || is_stored_like_json {
+            // The type implies the check.
+            column.ty = ColumnType::Json;
+            return false;
+        }
+        true
     });
 }
 

@@ -19,14 +19,18 @@ pub(super) fn date(text: &str) -> Option<String> {
 pub(super) fn datetime(text: &str, digits: u8, server: &Server) -> Option<String> {
     let (date, time) = split_datetime(text)?;
     let (time, fraction) = time.split_once('.').unwrap_or((&time, ""));
+
+    // Missing parts at the end of the time are zero.
     let mut parts = time.split(':').filter(|part| !part.is_empty());
-    let mut next = || parts.next().map_or(Some(0), whole);
-    let hour = next()?;
-    let minute = next()?;
-    let second = next()?;
+    let hour = parts.next().map_or(Some(0), whole)?;
+    let minute = parts.next().map_or(Some(0), whole)?;
+    let second = parts.next().map_or(Some(0), whole)?;
+    if parts.next().is_some() {
+        return None;
+    }
+
     let fraction = padded(fraction, digits, server)?;
-    let done = parts.next().is_none();
-    done.then(|| format!("{date} {hour:02}:{minute:02}:{second:02}{fraction}"))
+    Some(format!("{date} {hour:02}:{minute:02}:{second:02}{fraction}"))
 }
 
 /// Normalises a time: `10:00`, `1 02:03:04.5`, `-10:00:00` or `HHMMSS`.
@@ -42,7 +46,7 @@ pub(super) fn time(text: &str, digits: u8, server: &Server) -> Option<String> {
         [hour, minute, second] => (hour, minute, second),
         [hour, minute] => (hour, minute, 0),
         [hour] if days > 0 => (hour, 0, 0),
-        [digits] => (digits / 10_000, digits / 100 % 100, digits % 100),
+        [hhmmss] => (hhmmss / 10_000, hhmmss / 100 % 100, hhmmss % 100),
         _ => return None,
     };
     let hour = days.checked_mul(24)?.checked_add(hour)?;
@@ -55,28 +59,39 @@ fn split_datetime(text: &str) -> Option<(String, String)> {
     if text == "0" {
         return Some(("0000-00-00".to_owned(), String::new()));
     }
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    if matches!(whole.len(), 6 | 8 | 12 | 14) && whole.bytes().all(|byte| byte.is_ascii_digit()) {
-        let year = if matches!(whole.len(), 6 | 12) { 2 } else { 4 };
-        let (date, time) = whole.split_at_checked(year + 4)?;
-        let (year, day) = date.split_at_checked(year)?;
-        let (month, day) = day.split_at_checked(2)?;
-        let (hour, minute) = time.split_at_checked(2.min(time.len()))?;
-        let (minute, second) = minute.split_at_checked(2.min(minute.len()))?;
-        let time = format!("{hour}:{minute}:{second}.{fraction}");
-        return Some((ymd(year, month, day)?, time));
+
+    let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
+    if matches!(digits.len(), 6 | 8 | 12 | 14) && digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return split_packed_datetime(digits, fraction);
     }
+
     let (date, time) = text.split_once([' ', 'T']).unwrap_or((text, ""));
-    let mut parts = date.split(['-', '/', '.']);
-    let ymd = ymd(parts.next()?, parts.next()?, parts.next()?)?;
-    parts.next().is_none().then(|| (ymd, time.trim_start().to_owned()))
+    let parts: Vec<&str> = date.split(['-', '/', '.']).collect();
+    let [year, month, day] = parts[..] else { return None };
+    Some((ymd(year, month, day)?, time.trim_start().to_owned()))
 }
 
+/// Like [`split_datetime`], for `YYMMDD` or `YYYYMMDD` with an optional `HHMMSS` after it.
+fn split_packed_datetime(digits: &str, fraction: &str) -> Option<(String, String)> {
+    let year_length = if matches!(digits.len(), 6 | 12) { 2 } else { 4 };
+    let (year, rest) = digits.split_at_checked(year_length)?;
+    let (month, rest) = rest.split_at_checked(2)?;
+    let (day, rest) = rest.split_at_checked(2)?;
+    // Without a time, these parts are empty.
+    let (hour, rest) = rest.split_at_checked(2.min(rest.len()))?;
+    let (minute, second) = rest.split_at_checked(2.min(rest.len()))?;
+    Some((ymd(year, month, day)?, format!("{hour}:{minute}:{second}.{fraction}")))
+}
+
+/// Formats a date as `YYYY-MM-DD`.
 fn ymd(year: &str, month: &str, day: &str) -> Option<String> {
     let year = full_year(whole(year)?, year.len());
     let month = whole(month)?;
     let day = whole(day)?;
-    (month <= 12 && day <= 31).then(|| format!("{year:04}-{month:02}-{day:02}"))
+    if month > 12 || day > 31 {
+        return None;
+    }
+    Some(format!("{year:04}-{month:02}-{day:02}"))
 }
 
 /// Maps a two-digit year to 1970–2069.
@@ -88,15 +103,22 @@ fn full_year(year: u32, digits: usize) -> u32 {
     }
 }
 
+/// Parses up to eight digits, without a sign.
 fn whole(text: &str) -> Option<u32> {
-    let digits = text.len() <= 8 && text.bytes().all(|byte| byte.is_ascii_digit());
-    digits.then(|| text.parse().ok()).flatten()
+    if text.len() > 8 || !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    text.parse().ok()
 }
 
 /// Formats fractional seconds with the decimal point. MariaDB truncates extra digits and MySQL
 /// rounds. Returns `None` if rounding carries into the seconds.
 fn padded(fraction: &str, digits: u8, server: &Server) -> Option<String> {
-    let kept = fraction.get(..usize::from(digits)).filter(|_| server.is_mariadb());
-    let number = number::decimal(&format!("0.{}", kept.unwrap_or(fraction)), digits)?;
-    number.strip_prefix('0').map(str::to_owned)
+    let fraction = if server.is_mariadb() {
+        fraction.get(..usize::from(digits)).unwrap_or(fraction)
+    } else {
+        fraction
+    };
+    let rounded = number::decimal(&format!("0.{fraction}"), digits)?;
+    rounded.strip_prefix('0').map(str::to_owned)
 }

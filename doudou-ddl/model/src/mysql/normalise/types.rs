@@ -54,9 +54,13 @@ fn display_width(
     zerofill: bool,
     server: &Server,
 ) -> Option<u8> {
-    let width = width.filter(|&width| width > 0).or_else(|| Some(default_width(kind, unsigned)));
-    let bool = kind == IntegerKind::Tiny && width == Some(1) && !unsigned;
-    width.filter(|_| !server.mysql(8, 0, 19) || zerofill || bool)
+    let width = match width {
+        None | Some(0) => default_width(kind, unsigned),
+        Some(width) => width,
+    };
+    let is_bool = kind == IntegerKind::Tiny && width == 1 && !unsigned;
+    let is_omitted = server.mysql(8, 0, 19) && !zerofill && !is_bool;
+    if is_omitted { None } else { Some(width) }
 }
 
 fn default_width(kind: IntegerKind, unsigned: bool) -> u8 {

@@ -29,7 +29,7 @@ pub struct Unsupported {
 pub fn unsupported(table: &Table, server: &Server) -> Vec<Unsupported> {
     let engine = engine_name(table.options.engine.as_ref().unwrap_or(&server.engine));
     let options = &table.options;
-    let mut found = text("the table", &options.charset, &options.collation, server);
+    let mut found = of_charset("the table", &options.charset, &options.collation, server);
     for column in &table.columns {
         found.extend(of_column(column, server));
     }
@@ -59,7 +59,7 @@ fn name(server: &Server) -> impl Display {
 
 fn of_column(column: &Column, server: &Server) -> Vec<String> {
     let what = format_args!("column `{}`", column.name);
-    let mut found = text(what, &column.charset, &column.collation, server);
+    let mut found = of_charset(what, &column.charset, &column.collation, server);
     let name = name(server);
     let mut report = |complaint: String| found.push(format!("{what} {complaint}"));
     if let ColumnType::Other(ty) = &column.ty
@@ -114,42 +114,46 @@ fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
     let what = format_args!("index `{}`", index.name);
     let name = name(server);
     let mut found = Vec::new();
-    let is_expression = |key: &IndexKey| matches!(key, IndexKey::Expression(_));
-    let as_column = usize::from(sql::condition_column(index, server).is_some());
-    if index.parts.iter().filter(|part| is_expression(&part.key)).count() > as_column
-        && !server.mysql(8, 0, 13)
-    {
+
+    let expressions =
+        index.parts.iter().filter(|part| matches!(part.key, IndexKey::Expression(_))).count();
+    // MariaDB needs no expression for the condition of a partial index, which becomes a column.
+    let replaced_by_column = usize::from(sql::condition_column(index, server).is_some());
+    if expressions > replaced_by_column && !server.mysql(8, 0, 13) {
         found.push(format!(
             "{what} uses an expression, which {name} doesn't support: index a generated column"
         ));
     }
-    let tree = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
-    for part in index.parts.iter().filter(|part| tree && part.prefix.is_none()) {
-        let IndexKey::Column(column) = &part.key else { continue };
-        let long = table.column(column).is_some_and(|column| is_long(&column.ty));
-        if long && !server.is_mariadb() {
-            found.push(format!(
-                "{what} covers all of `{column}`, but {name} needs a prefix: add `prefix = N`"
-            ));
+
+    let is_ordinary = !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial);
+    if is_ordinary && !server.is_mariadb() {
+        for part in index.parts.iter().filter(|part| part.prefix.is_none()) {
+            let IndexKey::Column(column) = &part.key else { continue };
+            if table.column(column).is_some_and(|column| is_long(&column.ty)) {
+                found.push(format!(
+                    "{what} covers all of `{column}`, but {name} needs a prefix: add `prefix = N`"
+                ));
+            }
         }
     }
+
     if index.invisible && !(server.mysql(8, 0, 0) || server.mariadb(10, 6, 0)) {
         found.push(format!("{what} is invisible, which {name} doesn't support: make it visible"));
     }
+
+    // MariaDB lacks the parsers. A generated column replaces `ngram`, and has a limit of its own.
+    let has_words_column = sql::search::words_column(index, server).is_some();
     if let Some(parser) = &index.parser
         && server.is_mariadb()
-        && sql::search::words_column(index, server).is_none()
+        && !has_words_column
     {
         found.push(format!(
             "{what} has the parser {parser}, which {name} doesn't have: leave it out"
         ));
     }
-    if sql::search::words_column(index, server).is_some() {
-        let rewrites = |key: &&ForeignKey| {
-            matches!(key.on_update, Some(Action::Cascade | Action::SetNull))
-                || key.on_delete == Some(Action::SetNull)
-        };
-        let rewritten = table.foreign_keys.iter().filter(rewrites).flat_map(|key| &key.columns);
+    if has_words_column {
+        let rewriting_keys = table.foreign_keys.iter().filter(|key| rewrites_columns(key));
+        let rewritten = rewriting_keys.flat_map(|key| &key.columns);
         for column in rewritten.filter(|column| index.columns().any(|own| own == *column)) {
             found.push(format!(
                 "{what} has the parser ngram and covers `{column}`, which a foreign key cascades \
@@ -158,6 +162,12 @@ fn of_index(index: &Index, table: &Table, server: &Server) -> Vec<String> {
         }
     }
     found
+}
+
+/// Whether an action of the key writes to its columns.
+fn rewrites_columns(key: &ForeignKey) -> bool {
+    matches!(key.on_update, Some(Action::Cascade | Action::SetNull))
+        || key.on_delete == Some(Action::SetNull)
 }
 
 fn of_foreign_key(key: &ForeignKey, engine: &str, partitioned: bool) -> Vec<String> {
@@ -189,21 +199,37 @@ fn of_foreign_key(key: &ForeignKey, engine: &str, partitioned: bool) -> Vec<Stri
 
 /// Checks the rules for partitioned tables, which can't be tried as temporary tables.
 pub fn partitioning_problems(table: &Table, server: &Server) -> Vec<String> {
-    let Some(clause) = table.partitioning.as_ref().filter(|_| table.is_partitioned()) else {
+    if !table.is_partitioned() {
         return Vec::new();
-    };
+    }
+    let columns = partitioning_columns(table.partitioning.as_deref().unwrap_or_default());
+    if let Some(name) = columns.iter().find(|name| table.column(name).is_none()) {
+        return vec![format!("`partition_by` uses `{name}`, which is not a column of the table")];
+    }
+
+    let indexes = table.primary_key.iter().chain(&table.indexes);
+    indexes.filter_map(|index| of_partitioned_index(index, &columns, server)).collect()
+}
+
+/// Returns the columns by which a clause partitions and subpartitions a table.
+fn partitioning_columns(clause: &str) -> Vec<String> {
     let mut columns = Vec::new();
+    // In the canonical form, keywords are in lower case and all columns are in backticks.
     let clause = sql::canonical_expression(clause);
+    // This also splits at `subpartition by`.
     for key in clause.split("partition by ").filter_map(sql::first_group) {
+        // The call only visits the names, so its result isn't needed.
         sql::replace_names(key, |name| {
             columns.push(name.to_owned());
             Some(String::new())
         });
     }
-    if let Some(name) = columns.iter().find(|name| table.column(name).is_none()) {
-        return vec![format!("`partition_by` uses `{name}`, which is not a column of the table")];
-    }
-    let problem = |index: &Index| match index.kind {
+    columns
+}
+
+/// Returns the reason why a table that is partitioned by `columns` can't have the index.
+fn of_partitioned_index(index: &Index, columns: &[String], server: &Server) -> Option<String> {
+    match index.kind {
         IndexKind::Plain => None,
         IndexKind::Fulltext if server.is_mariadb() => None,
         IndexKind::Fulltext | IndexKind::Spatial => Some(format!(
@@ -219,8 +245,7 @@ pub fn partitioning_problems(table: &Table, server: &Server) -> Vec<String> {
                 index.name
             ))
         }
-    };
-    table.primary_key.iter().chain(&table.indexes).filter_map(problem).collect()
+    }
 }
 
 fn of_check(check: &Check, server: &Server) -> Option<String> {
@@ -232,12 +257,14 @@ fn of_check(check: &Check, server: &Server) -> Option<String> {
     if ignores_checks(server) {
         return Some(format!("{what} is ignored by {name}: leave it out"));
     }
-    let loose = !check.enforced && server.is_mariadb();
-    loose.then(|| format!("{what} isn't enforced, which {name} doesn't support: enforce it"))
+    if !check.enforced && server.is_mariadb() {
+        return Some(format!("{what} isn't enforced, which {name} doesn't support: enforce it"));
+    }
+    None
 }
 
-/// Reports an unknown charset or collation.
-fn text(
+/// Reports an unknown charset or collation. An empty list of the server's names accepts any name.
+fn of_charset(
     what: impl Display,
     charset: &Option<String>,
     collation: &Option<String>,
@@ -245,28 +272,38 @@ fn text(
 ) -> Vec<String> {
     let known = &server.charsets;
     let mut found = Vec::new();
-    let mut report = |kind: &str, name: &str, meant: Option<&str>| {
-        let meant = meant.map_or_else(
-            || format!("`SHOW {kind}` lists them"),
-            |meant| format!("did you mean `{meant}`?"),
-        );
-        let kind = kind.to_lowercase();
-        let server = self::name(server);
-        found.push(format!("{what} has the {kind} `{name}`, which {server} doesn't know: {meant}"));
-    };
     if let Some(name) = charset {
-        let mut own = name.clone();
-        rename_charset(&mut own, server);
-        if !known.defaults.is_empty() && !known.defaults.contains_key(&own) {
-            report("CHARACTER SET", name, closest(&own, known.defaults.keys().map(String::as_str)));
+        let mut resolved = name.clone();
+        rename_charset(&mut resolved, server);
+        if !known.defaults.is_empty() && !known.defaults.contains_key(&resolved) {
+            let similar = closest(&resolved, known.defaults.keys().map(String::as_str));
+            found.push(unknown_name(&what, "CHARACTER SET", name, similar, server));
         }
     }
     if let Some(name) = collation {
-        let mut own = name.clone();
-        rename_collation(&mut own, charset.as_deref().unwrap_or(&server.charset), server);
-        if !known.collations.is_empty() && !known.collations.contains_key(&own) {
-            report("COLLATION", name, closest(&own, known.collations.keys().map(String::as_str)));
+        let mut resolved = name.clone();
+        rename_collation(&mut resolved, charset.as_deref().unwrap_or(&server.charset), server);
+        if !known.collations.is_empty() && !known.collations.contains_key(&resolved) {
+            let similar = closest(&resolved, known.collations.keys().map(String::as_str));
+            found.push(unknown_name(&what, "COLLATION", name, similar, server));
         }
     }
     found
+}
+
+/// Returns the message for an unknown charset or collation. `kind` is its keyword in `SHOW`.
+fn unknown_name(
+    what: &dyn Display,
+    kind: &str,
+    unknown: &str,
+    similar: Option<&str>,
+    server: &Server,
+) -> String {
+    let advice = match similar {
+        Some(similar) => format!("did you mean `{similar}`?"),
+        None => format!("`SHOW {kind}` lists them"),
+    };
+    let kind = kind.to_lowercase();
+    let server = name(server);
+    format!("{what} has the {kind} `{unknown}`, which {server} doesn't know: {advice}")
 }

@@ -58,29 +58,35 @@ impl<'a> Cursor<'a> {
 
     /// Consumes the words if all of them follow.
     pub(super) fn words(&mut self, words: &[&str]) -> bool {
-        let said = words.iter().enumerate().all(|(index, word)| {
+        let all_follow = words.iter().enumerate().all(|(index, word)| {
             matches!(self.ahead(index), Some(Token::Word(next)) if next.eq_ignore_ascii_case(word))
         });
-        if said {
+        if all_follow {
             self.at += words.len();
         }
-        said
+        all_follow
     }
 
+    /// Consumes the word if it is next, and returns whether it was.
     pub(super) fn word(&mut self, word: &str) -> bool {
-        let said = self.is_word(word);
-        self.at += usize::from(said);
-        said
+        let is_next = self.is_word(word);
+        if is_next {
+            self.skip();
+        }
+        is_next
     }
 
     pub(super) fn is_symbol(&self, symbol: &str) -> bool {
         matches!(self.peek(), Some(Token::Symbol(next)) if *next == symbol)
     }
 
+    /// Consumes the symbol if it is next, and returns whether it was.
     pub(super) fn symbol(&mut self, symbol: &str) -> bool {
-        let said = self.is_symbol(symbol);
-        self.at += usize::from(said);
-        said
+        let is_next = self.is_symbol(symbol);
+        if is_next {
+            self.skip();
+        }
+        is_next
     }
 
     pub(super) fn expect_word(&mut self, word: &str) -> Result<(), SqlError> {
@@ -188,7 +194,8 @@ impl<'a> Cursor<'a> {
         while let Some(spanned) = self.tokens.get(self.at) {
             let gap = self.text.get(self.end()..spanned.start).unwrap_or_default();
             if !rest.is_empty() {
-                rest.push_str(if gap.trim().is_empty() { gap } else { " " });
+                let has_comment = !gap.trim().is_empty();
+                rest.push_str(if has_comment { " " } else { gap });
             }
             rest.push_str(self.text.get(spanned.start..spanned.end).unwrap_or_default());
             self.at += 1;

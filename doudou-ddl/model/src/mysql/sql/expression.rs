@@ -17,9 +17,9 @@ pub fn canonical_expression(text: &str) -> String {
     tokens.truncate(tokens.len() - around);
     tokens.drain(..around);
     let tokens = without_needless_brackets(without_introducers(tokens));
-    let first = |word: &str, at: usize| is_word(tokens.get(at), word);
-    let scope =
-        if first("partition", 0) && first("by", 1) { Scope::Partitions } else { Scope::Operands };
+
+    let is_partitioning = is_word(tokens.first(), "partition") && is_word(tokens.get(1), "by");
+    let scope = if is_partitioning { Scope::Partitions } else { Scope::Operands };
     let mut printer = Printer { text, scopes: vec![scope], ..Printer::default() };
     let mut at = 0;
     while at < tokens.len() {
@@ -31,10 +31,6 @@ pub fn canonical_expression(text: &str) -> String {
 /// Drops charset introducers, except `_binary`, which changes how strings compare.
 fn without_introducers(tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     let mut kept: Vec<Spanned<'_>> = Vec::with_capacity(tokens.len());
-    let is_introducer = |spanned: &Spanned<'_>| match spanned.token {
-        Token::Word(word) => word.starts_with('_') && !word.eq_ignore_ascii_case("_binary"),
-        _ => false,
-    };
     for spanned in tokens {
         while matches!(spanned.token, Token::Text(_)) && kept.last().is_some_and(is_introducer) {
             kept.pop();
@@ -44,15 +40,24 @@ fn without_introducers(tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
     kept
 }
 
+fn is_introducer(spanned: &Spanned<'_>) -> bool {
+    match spanned.token {
+        Token::Word(word) => word.starts_with('_') && !word.eq_ignore_ascii_case("_binary"),
+        _ => false,
+    }
+}
+
 /// Drops doubled parentheses and those around a single value.
 fn without_needless_brackets(mut tokens: Vec<Spanned<'_>>) -> Vec<Spanned<'_>> {
+    // Dropping one pair can make another needless, as in `((a)) + 1`.
     loop {
         let needless = needless_brackets(&tokens);
         if !needless.contains(&true) {
             return tokens;
         }
-        let mut dropped = needless.iter();
-        tokens.retain(|_| dropped.next() != Some(&true));
+        // `retain` visits the tokens in order, so each gets its own flag.
+        let mut is_needless = needless.iter();
+        tokens.retain(|_| is_needless.next() != Some(&true));
     }
 }
 
@@ -65,25 +70,23 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
         match spanned.token {
             Token::Symbol("(") => open.push((at, false)),
             Token::Symbol(",") => {
-                if let Some((_, comma)) = open.last_mut() {
-                    *comma = true;
+                if let Some((_, has_comma)) = open.last_mut() {
+                    *has_comma = true;
                 }
             }
             Token::Symbol(")") => {
-                let Some((opening, comma)) = open.pop() else { continue };
+                let Some((opening, has_comma)) = open.pop() else { continue };
                 let before = opening.checked_sub(1).and_then(|previous| tokens.get(previous));
-                let behind = tokens.get(at + 1);
-                let doubled = is_symbol(before, "(") && is_symbol(behind, ")") && !comma;
+                let after = tokens.get(at + 1);
+                // With a comma, the inner pair is a row, as in `a in ((1,2))`.
+                let is_doubled = is_symbol(before, "(") && is_symbol(after, ")") && !has_comma;
                 // Calls, lists and partition bounds need their parentheses.
-                let sole = at == opening + 2
+                let is_around_one_value = at == opening + 2
                     && is_operator(before)
                     && !is_word(tokens.get(opening + 1), "maxvalue");
-                if doubled || sole {
-                    for position in [opening, at] {
-                        if let Some(flag) = needless.get_mut(position) {
-                            *flag = true;
-                        }
-                    }
+                if is_doubled || is_around_one_value {
+                    needless[opening] = true;
+                    needless[at] = true;
                 }
             }
             _ => {}
@@ -101,7 +104,7 @@ fn is_operand(next: Option<&Spanned<'_>>) -> bool {
     }
 }
 
-fn is_number(next: Option<&Spanned<'_>>) -> bool {
+fn is_number_or_word(next: Option<&Spanned<'_>>) -> bool {
     matches!(
         next.map(|spanned| &spanned.token),
         Some(Token::Number(_) | Token::Hex(_) | Token::Bits(_) | Token::Word(_))
@@ -143,6 +146,15 @@ enum Scope {
     Partitions,
 }
 
+/// The kind of token that is expected after a keyword.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Next {
+    /// An operand, as after `and`.
+    Operand,
+    /// An operator, because the keyword ends an operand, as `null` does.
+    Operator,
+}
+
 /// Prints tokens in canonical form.
 #[derive(Default)]
 struct Printer<'a> {
@@ -157,19 +169,19 @@ struct Printer<'a> {
     /// Whether the next word is a keyword.
     keyword_next: bool,
     /// The scope that the next parenthesis opens.
-    inside: Option<Scope>,
+    next_scope: Option<Scope>,
 }
 
-/// For a reserved word, returns whether an operand follows it.
-fn reserved(word: &str) -> Option<bool> {
+/// Returns the kind of token that follows a reserved word, or `None` for any other word.
+fn after_reserved(word: &str) -> Option<Next> {
     Some(match word {
         "and" | "as" | "between" | "binary" | "both" | "by" | "case" | "collate" | "distinct"
         | "div" | "else" | "escape" | "exists" | "for" | "from" | "in" | "interval" | "is"
         | "leading" | "like" | "not" | "or" | "regexp" | "rlike" | "then" | "trailing"
-        | "using" | "when" | "xor" => true,
+        | "using" | "when" | "xor" => Next::Operand,
         "current_date" | "current_time" | "current_timestamp" | "current_user" | "end"
         | "false" | "localtime" | "localtimestamp" | "maxvalue" | "null" | "true" | "unsigned"
-        | "utc_date" | "utc_time" | "utc_timestamp" => false,
+        | "utc_date" | "utc_time" | "utc_timestamp" => Next::Operator,
         _ => return None,
     })
 }
@@ -194,11 +206,12 @@ impl Printer<'_> {
                 return count;
             }
             Token::Word(word) => return self.word(word, tokens, at),
+            // A function or a keyword may be in backticks too, as in `` `concat`(a) ``.
             Token::Name(name) if called && is_plain(name) && self.scope() != Scope::Partitions => {
                 self.call(&name.to_ascii_lowercase());
             }
             Token::Name(name) if self.keyword_next && is_plain(name) => {
-                self.keyword(&name.to_ascii_lowercase(), false);
+                self.keyword(&name.to_ascii_lowercase(), Next::Operator);
             }
             Token::Name(name) => self.value(&identifier(name)),
             Token::Number(_) | Token::Hex(_) | Token::Bits(_) => {
@@ -214,6 +227,8 @@ impl Printer<'_> {
         self.scopes.last().copied().unwrap_or(Scope::Operands)
     }
 
+    /// Prints an unquoted word as a keyword, a function or a column, depending on its position.
+    /// Returns the number of tokens consumed.
     fn word(&mut self, word: &str, tokens: &[Spanned<'_>], at: usize) -> usize {
         let next = tokens.get(at + 1);
         let lower = word.to_ascii_lowercase();
@@ -221,45 +236,56 @@ impl Printer<'_> {
         if scope == Scope::Partitions {
             return self.partition_word(&lower, word, tokens, at);
         }
+
         let called = is_symbol(next, "(");
-        let joined = self.sql.ends_with('.');
-        if let Some(value_due) = reserved(&lower).filter(|_| !joined) {
-            self.reserved(&lower, value_due, called);
+        // After a dot, even a reserved word is a name.
+        let is_qualified = self.sql.ends_with('.');
+        if !is_qualified && let Some(expected) = after_reserved(&lower) {
+            self.reserved(&lower, expected, called);
         } else if called && (!self.after_value || scope == Scope::Words) {
             self.call(&lower);
         } else if scope == Scope::Words || scope == Scope::Unit || self.keyword_next {
-            self.keyword(&lower, false);
+            self.keyword(&lower, Next::Operator);
         } else if self.after_value {
-            self.keyword(&lower, !is_unit(&lower));
+            // A word after an operand is no column. It is the unit of `interval 1 day`, or an
+            // operator such as `mod`.
+            self.keyword(&lower, if is_unit(&lower) { Next::Operator } else { Next::Operand });
             self.keyword_next = lower == "returning" || lower == "on";
         } else if is_prefix(&lower, next) {
-            self.keyword(&lower, true);
+            self.keyword(&lower, Next::Operand);
         } else {
             self.value(&identifier(word));
         }
         1
     }
 
-    fn reserved(&mut self, word: &str, value_due: bool, called: bool) {
-        if called && !value_due {
+    /// Prints a reserved word. `called` is whether a parenthesis follows it.
+    fn reserved(&mut self, word: &str, expected: Next, called: bool) {
+        // `current_timestamp(6)` is a call, but `in (1,2)` isn't.
+        if called && expected == Next::Operator {
             self.call(word);
             return;
         }
-        let of_type = self.keyword_next && word == "not";
-        self.keyword(word, value_due);
-        self.keyword_next = of_type || word == "is" || word == "collate";
+
+        // In `is not unknown`, the keyword that `is` announces comes after the `not`.
+        let is_before_keyword = self.keyword_next && word == "not";
+        self.keyword(word, expected);
+        self.keyword_next = is_before_keyword || word == "is" || word == "collate";
+        // A type or a charset follows, as in `cast(a as char)` and `convert(a using utf8mb4)`.
         if matches!(word, "as" | "using") {
-            self.set_place(Scope::Words);
+            self.set_scope(Scope::Words);
         }
     }
 
-    fn set_place(&mut self, scope: Scope) {
+    /// Changes the scope for the rest of the innermost parentheses.
+    fn set_scope(&mut self, scope: Scope) {
         if let Some(innermost) = self.scopes.last_mut() {
             *innermost = scope;
         }
     }
 
-    /// Prints a word of a `PARTITION BY` clause outside its expressions.
+    /// Prints a word of a `PARTITION BY` clause outside its expressions. Returns the number of
+    /// tokens consumed.
     fn partition_word(
         &mut self,
         lower: &str,
@@ -267,76 +293,88 @@ impl Printer<'_> {
         tokens: &[Spanned<'_>],
         at: usize,
     ) -> usize {
-        let equals = usize::from(is_symbol(tokens.get(at + 1), "="));
         let before = at.checked_sub(1).and_then(|previous| tokens.get(previous));
-        let named = is_word(before, "partition") || is_word(before, "subpartition");
-        if named && lower != "by" {
+        let next = tokens.get(at + 1);
+        let is_partition_name = is_partition_keyword(before) && lower != "by";
+        if is_partition_name {
             self.value(&identifier(word));
             return 1;
         }
+
         match lower {
-            "engine" => return 2 + equals,
-            "storage" if is_word(tokens.get(at + 1), "engine") => {}
+            // Drop `[STORAGE] ENGINE [=] name`.
+            "storage" if is_word(next, "engine") => {}
+            "engine" => return if is_symbol(next, "=") { 3 } else { 2 },
+            // `MAXVALUE` may be written with or without parentheses.
             "maxvalue" => self.value("(maxvalue)"),
-            _ => self.keyword(lower, true),
+            _ => self.keyword(lower, Next::Operand),
         }
         1
     }
 
     fn symbol(&mut self, symbol: &str, next: Option<&Spanned<'_>>) {
+        let is_before_value = is_operand(next) || is_number_or_word(next);
         match symbol {
-            "(" => {
-                let scope = match (self.inside.take(), self.scope()) {
-                    (Some(scope), _) => scope,
-                    (None, Scope::Partitions)
-                        if is_word(next, "partition") || is_word(next, "subpartition") =>
-                    {
-                        Scope::Partitions
-                    }
-                    (None, Scope::Words) => Scope::Words,
-                    (None, _) => Scope::Operands,
-                };
-                self.push("(");
-                self.scopes.push(scope);
-                self.after_value = false;
-                self.tight = true;
-            }
-            ")" => {
-                self.tight = true;
-                self.push(")");
-                if self.scopes.len() > 1 {
-                    self.scopes.pop();
-                }
-                self.after_value = true;
-            }
-            "," => {
-                self.tight = true;
-                self.push(",");
-                self.tight = true;
-                self.after_value = false;
-                match self.scope() {
-                    Scope::Conversion => self.set_place(Scope::Words),
-                    Scope::Unit => self.set_place(Scope::Operands),
-                    _ => {}
-                }
-            }
+            "(" => self.open_bracket(next),
+            ")" => self.close_bracket(),
+            "," => self.comma(),
             "." if is_operand(next) && self.sql.ends_with('`') => self.join(symbol),
-            "->" | "->>" if is_operand(next) || is_number(next) => self.join(symbol),
-            "-" | "+" | "~" | "!" if !self.after_value && (is_operand(next) || is_number(next)) => {
+            "->" | "->>" if is_before_value => self.join(symbol),
+            // A unary operator has no space before its operand.
+            "-" | "+" | "~" | "!" if !self.after_value && is_before_value => {
                 // `--` could begin a comment.
-                self.tight &= !self.sql.ends_with(symbol);
+                if self.sql.ends_with(symbol) {
+                    self.tight = false;
+                }
                 self.push(symbol);
                 self.tight = true;
             }
+            // As in `count(*)`.
             "*" if !self.after_value => self.value("*"),
-            "!=" => self.keyword("<>", true),
-            "&&" => self.keyword("and", true),
-            "||" => self.keyword("or", true),
+            "!=" => self.keyword("<>", Next::Operand),
+            "&&" => self.keyword("and", Next::Operand),
+            "||" => self.keyword("or", Next::Operand),
             _ => {
                 // Adjacent operators could merge into another operator or a comment.
-                self.tight &= self.sql.ends_with(['(', ',']);
-                self.keyword(symbol, true);
+                if !self.sql.ends_with(['(', ',']) {
+                    self.tight = false;
+                }
+                self.keyword(symbol, Next::Operand);
             }
+        }
+    }
+
+    fn open_bracket(&mut self, next: Option<&Spanned<'_>>) {
+        let scope = match (self.next_scope.take(), self.scope()) {
+            (Some(scope), _) => scope,
+            // A list of partitions. Other parentheses of that clause hold expressions.
+            (None, Scope::Partitions) if is_partition_keyword(next) => Scope::Partitions,
+            (None, Scope::Words) => Scope::Words,
+            (None, _) => Scope::Operands,
+        };
+        self.push("(");
+        self.scopes.push(scope);
+        self.after_value = false;
+        self.tight = true;
+    }
+
+    fn close_bracket(&mut self) {
+        self.tight = true;
+        self.push(")");
+        // The outermost scope has no parentheses, so an unmatched one must not end it.
+        if self.scopes.len() > 1 {
+            self.scopes.pop();
+        }
+        self.after_value = true;
+    }
+
+    fn comma(&mut self) {
+        self.join(",");
+        // The first argument has ended, and the later ones have another meaning.
+        match self.scope() {
+            Scope::Conversion => self.set_scope(Scope::Words),
+            Scope::Unit => self.set_scope(Scope::Operands),
+            _ => {}
         }
     }
 
@@ -353,19 +391,20 @@ impl Printer<'_> {
         self.after_value = true;
     }
 
-    fn keyword(&mut self, sql: &str, value_due: bool) {
+    fn keyword(&mut self, sql: &str, expected: Next) {
+        // In `extract(year from d)`, `from` ends the unit.
         if sql == "from" && self.scope() == Scope::Unit {
-            self.set_place(Scope::Operands);
+            self.set_scope(Scope::Operands);
         }
         self.push(sql);
-        self.after_value = !value_due;
+        self.after_value = expected == Next::Operator;
     }
 
     /// Prints the name of a called function.
     fn call(&mut self, function: &str) {
         self.push(function);
         self.tight = true;
-        self.inside = match function {
+        self.next_scope = match function {
             "extract" | "timestampadd" | "timestampdiff" | "get_format" => Some(Scope::Unit),
             "convert" => Some(Scope::Conversion),
             _ => None,
@@ -391,6 +430,11 @@ fn is_prefix(word: &str, next: Option<&Spanned<'_>>) -> bool {
     }
 }
 
+fn is_partition_keyword(spanned: Option<&Spanned<'_>>) -> bool {
+    is_word(spanned, "partition") || is_word(spanned, "subpartition")
+}
+
+/// Whether a name is still one word without its backticks.
 fn is_plain(name: &str) -> bool {
     !name.starts_with(|c: char| c.is_ascii_digit())
         && !name.is_empty()

@@ -54,26 +54,30 @@ pub fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
 /// Counts the pairs of parentheses that enclose all tokens.
 pub(super) fn brackets_around(tokens: &[Spanned<'_>]) -> usize {
     let leading = tokens.iter().take_while(|spanned| spanned.token == Token::Symbol("(")).count();
-    let mut around = vec![false; leading];
+    // A leading parenthesis encloses everything if it is closed as far from the end as it is opened
+    // from the start. In `(a) + (b)`, it is closed earlier.
+    let mut encloses_all = vec![false; leading];
     let mut open = Vec::new();
     for (at, spanned) in tokens.iter().enumerate() {
         match spanned.token {
             Token::Symbol("(") => open.push(at),
             Token::Symbol(")") => {
-                let opening = open.pop().unwrap_or(usize::MAX);
-                if let Some(around) = around.get_mut(opening) {
-                    *around = opening + at + 1 == tokens.len();
+                let Some(opening) = open.pop() else { continue };
+                if opening < leading {
+                    let tokens_after = tokens.len() - at - 1;
+                    encloses_all[opening] = tokens_after == opening;
                 }
             }
             _ => {}
         }
     }
-    around.iter().take_while(|around| **around).count()
+    encloses_all.iter().take_while(|encloses| **encloses).count()
 }
 
 struct Lexer<'a> {
     text: &'a str,
     at: usize,
+    /// Whether the position is inside a versioned comment.
     versioned: bool,
 }
 
@@ -118,6 +122,7 @@ impl<'a> Lexer<'a> {
         self.at += self.rest().find('\n').unwrap_or(self.rest().len());
     }
 
+    /// Skips a block comment. Of a versioned one it skips only the start and the version.
     fn comment(&mut self) -> Result<(), SqlError> {
         let rest = self.rest();
         if let Some(inside) = rest.strip_prefix("/*!").or_else(|| rest.strip_prefix("/*M!"))
@@ -145,6 +150,8 @@ impl<'a> Lexer<'a> {
         if clause == "CLUSTERED" {
             return Ok(());
         }
+
+        // The clause belongs to a column if its line begins with a quoted name.
         let line = self.slice(0, self.at).lines().next_back().unwrap_or_default();
         let column = line.trim_start().strip_prefix('`').and_then(|rest| rest.split_once("` "));
         let owner = column.map_or("the table".to_owned(), |(name, _)| format!("column `{name}`"));
@@ -182,8 +189,9 @@ impl<'a> Lexer<'a> {
 
     fn symbol(&mut self) -> &'a str {
         let start = self.at;
-        let long = matches!(self.byte(1), Some(b'=' | b'<' | b'>' | b'&' | b'|' | b'*'));
-        let operators = if long { &OPERATORS[..] } else { &[] };
+        // Every longer operator has one of these as its second byte, so most symbols need no search.
+        let may_be_longer = matches!(self.byte(1), Some(b'=' | b'<' | b'>' | b'&' | b'|' | b'*'));
+        let operators = if may_be_longer { &OPERATORS[..] } else { &[] };
         let operator = operators.iter().find(|operator| self.rest().starts_with(**operator));
         self.at += operator.map_or(1, |operator| operator.len());
         self.slice(start, self.at)
@@ -193,25 +201,27 @@ impl<'a> Lexer<'a> {
     fn number(&mut self) -> Token<'a> {
         let start = self.at;
         let rest = self.rest();
-        let word = rest.bytes().take_while(|&byte| is_word_byte(byte)).count();
-        let head = self.slice(start, start + word);
-        if let Some(digits) = digits_behind(head, "0x", |b| b.is_ascii_hexdigit()) {
-            self.at += word;
+        let word_length = rest.bytes().take_while(|&byte| is_word_byte(byte)).count();
+        let word = self.slice(start, start + word_length);
+        if let Some(digits) = digits_behind(word, "0x", |b| b.is_ascii_hexdigit()) {
+            self.at += word_length;
             return Token::Hex(digits);
         }
-        if let Some(digits) = digits_behind(head, "0b", |b| matches!(b, b'0' | b'1')) {
-            self.at += word;
+        if let Some(digits) = digits_behind(word, "0b", |b| matches!(b, b'0' | b'1')) {
+            self.at += word_length;
             return Token::Bits(digits);
         }
+
         let length = number_length(rest.as_bytes());
-        if word > length {
-            self.at += word;
-            return Token::Word(head);
+        if word_length > length {
+            self.at += word_length;
+            return Token::Word(word);
         }
         self.at += length;
         Token::Number(self.slice(start, self.at))
     }
 
+    /// Reads `x'…'` or `b'…'`, and returns its digits.
     fn quoted_digits(&mut self, digit: fn(u8) -> bool) -> Result<&'a str, SqlError> {
         let start = self.at + 2;
         let length = self.slice(start, self.text.len()).bytes().take_while(|&b| digit(b)).count();
@@ -228,42 +238,36 @@ impl<'a> Lexer<'a> {
         let opening = self.at;
         let bytes = self.text.as_bytes();
         let mut at = opening + 1;
-        let mut from = at;
-        let mut owned: Option<String> = None;
+        // `unescaped` exists from the first escape on, and holds the text before `copied_until`.
+        let mut unescaped: Option<String> = None;
+        let mut copied_until = at;
         loop {
             let Some(&byte) = bytes.get(at) else {
                 return Err(self.error("a quote isn't closed", opening));
             };
+            if byte == quote && bytes.get(at + 1) != Some(&quote) {
+                self.at = at + 1;
+                let rest = self.slice(copied_until, at);
+                return Ok(match unescaped {
+                    None => Cow::Borrowed(rest),
+                    Some(text) => Cow::Owned(text + rest),
+                });
+            }
+
             if byte == quote {
-                let part = self.slice(from, at);
-                if bytes.get(at + 1) != Some(&quote) {
-                    self.at = at + 1;
-                    return Ok(match owned {
-                        None => Cow::Borrowed(part),
-                        Some(text) => Cow::Owned(text + part),
-                    });
-                }
-                owned.get_or_insert_default().push_str(self.slice(from, at + 1));
+                // A doubled quote stands for one.
+                unescaped.get_or_insert_default().push_str(self.slice(copied_until, at + 1));
                 at += 2;
-                from = at;
+                copied_until = at;
             } else if byte == b'\\' && quote != b'`' {
-                let text = owned.get_or_insert_default();
-                text.push_str(self.slice(from, at));
-                let escaped = self.slice(at + 1, self.text.len()).chars().next();
-                match escaped {
-                    Some('0') => text.push('\0'),
-                    Some('b') => text.push('\u{8}'),
-                    Some('n') => text.push('\n'),
-                    Some('r') => text.push('\r'),
-                    Some('t') => text.push('\t'),
-                    Some('Z') => text.push('\u{1a}'),
-                    // LIKE needs the backslash.
-                    Some(wildcard @ ('%' | '_')) => text.extend(['\\', wildcard]),
-                    Some(other) => text.push(other),
-                    None => {}
+                let text = unescaped.get_or_insert_default();
+                text.push_str(self.slice(copied_until, at));
+                at += 1;
+                if let Some(escaped) = self.slice(at, self.text.len()).chars().next() {
+                    push_unescaped(text, escaped);
+                    at += escaped.len_utf8();
                 }
-                at += 1 + escaped.map_or(0, char::len_utf8);
-                from = at;
+                copied_until = at;
             } else {
                 at += 1;
             }
@@ -272,6 +276,21 @@ impl<'a> Lexer<'a> {
 
     fn error(&self, message: &str, offset: usize) -> SqlError {
         SqlError::new(message, self.text, offset)
+    }
+}
+
+/// Appends the text that a backslash followed by `escaped` stands for.
+fn push_unescaped(text: &mut String, escaped: char) {
+    match escaped {
+        '0' => text.push('\0'),
+        'b' => text.push('\u{8}'),
+        'n' => text.push('\n'),
+        'r' => text.push('\r'),
+        't' => text.push('\t'),
+        'Z' => text.push('\u{1a}'),
+        // LIKE needs the backslash.
+        '%' | '_' => text.extend(['\\', escaped]),
+        _ => text.push(escaped),
     }
 }
 

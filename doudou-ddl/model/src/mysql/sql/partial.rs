@@ -31,13 +31,17 @@ pub(super) fn fold_conditions(table: &mut Table) {
     for index in &mut table.indexes {
         let name = column_name(index);
         let Some(last) = index.parts.last_mut() else { continue };
-        let column = table
+        if !matches!(&last.key, IndexKey::Column(indexed) if *indexed == name) {
+            continue;
+        }
+        let position = table
             .columns
             .iter()
             .position(|column| column.name == name && column.generated.is_some());
-        if let Some(at) = column.filter(|_| last.key == IndexKey::Column(name))
-            && let Some(generated) = table.columns.remove(at).generated
-        {
+        let Some(position) = position else { continue };
+
+        let column = table.columns.remove(position);
+        if let Some(generated) = column.generated {
             last.key = IndexKey::Expression(generated.expression);
         }
     }

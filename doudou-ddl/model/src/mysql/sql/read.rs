@@ -41,6 +41,8 @@ pub fn read_table(create: &str) -> Result<Table, SqlError> {
     if cursor.words(&["partition", "by"]) {
         table.partitioning = Some(format!("PARTITION BY {}", cursor.rest()));
     }
+
+    // MariaDB shows JSON, partial indexes and `ngram` indexes as the parts that they are made of.
     fold_json(&mut table);
     fold_conditions(&mut table);
     fold_words(&mut table);
@@ -59,25 +61,35 @@ fn with_doubled_backticks(create: &str) -> Cow<'_, str> {
 
 const FOREIGN_KEY: &str = "` FOREIGN KEY (`";
 
+/// Returns a line that defines a foreign key with its names escaped, or `None` for any other line.
 fn foreign_key_line(line: &str) -> Option<String> {
     let (name, rest) = line.strip_prefix("  CONSTRAINT `")?.split_once(FOREIGN_KEY)?;
     let (columns, rest) = rest.split_once("`) REFERENCES `")?;
     let (table, rest) = rest.split_once("` (`")?;
     let (references, rest) = rest.split_once("`)")?;
-    let doubled = |name: &str| {
-        if name.replace("``", "").contains('`') { name.replace('`', "``") } else { name.to_owned() }
-    };
-    let all = |names: &str| names.split("`, `").map(doubled).collect::<Vec<_>>().join("`, `");
-    let name = doubled(name);
-    let columns = all(columns);
-    let references = all(references);
+
+    let name = escape_name(name);
+    let columns = escape_names(columns);
+    let references = escape_names(references);
     Some(format!(
         "  CONSTRAINT `{name}{FOREIGN_KEY}{columns}`) REFERENCES `{table}` (`{references}`){rest}"
     ))
 }
 
+/// Doubles the backticks in a name, unless the server has done so.
+fn escape_name(name: &str) -> String {
+    let has_single_backtick = name.replace("``", "").contains('`');
+    if has_single_backtick { name.replace('`', "``") } else { name.to_owned() }
+}
+
+/// Escapes each name of a list that lacks its first and its last backtick.
+fn escape_names(list: &str) -> String {
+    list.split("`, `").map(escape_name).collect::<Vec<_>>().join("`, `")
+}
+
 /// Parses a column, an index or a constraint.
 fn element(cursor: &mut Cursor<'_>, table: &mut Table) -> Result<(), SqlError> {
+    // The server quotes the name of a column. All other elements begin with a keyword.
     if let Some(Token::Name(_)) = cursor.peek() {
         let (column, check) = column(cursor)?;
         table.columns.push(column);
@@ -113,6 +125,7 @@ fn element(cursor: &mut Cursor<'_>, table: &mut Table) -> Result<(), SqlError> {
     }
 }
 
+/// Parses a column, with its column-level check if it has one.
 fn column(cursor: &mut Cursor<'_>) -> Result<(Column, Option<Check>), SqlError> {
     let name = cursor.name()?;
     let mut column = Column { nullable: true, ..Column::new(name, column_type(cursor)?) };
@@ -316,7 +329,7 @@ fn options(cursor: &mut Cursor<'_>) -> Result<TableOptions, SqlError> {
         if cursor.is_word("with") || cursor.is_word("sequence") {
             return Err(cursor.unsupported("the table"));
         }
-        let (name, quoted) = option_name(cursor)?;
+        let (name, is_engine_defined) = option_name(cursor)?;
         cursor.symbol("=");
         if name == "COMMENT" {
             options.comment = cursor.string()?;
@@ -333,9 +346,10 @@ fn options(cursor: &mut Cursor<'_>) -> Result<TableOptions, SqlError> {
             "AUTO_INCREMENT" => {}
             _ => {
                 // MariaDB before 11 shows the values of an engine's own options in quotes.
-                let inside = value.trim_matches('\'');
-                let bare = quoted && inside.bytes().all(|byte| byte.is_ascii_alphanumeric());
-                options.more.push((name, if bare { inside } else { value }.to_owned()));
+                let unquoted = value.trim_matches('\'');
+                let is_word = unquoted.bytes().all(|byte| byte.is_ascii_alphanumeric());
+                let value = if is_engine_defined && is_word { unquoted } else { value };
+                options.more.push((name, value.to_owned()));
             }
         }
     }
@@ -367,19 +381,21 @@ fn fold_json(table: &mut Table) {
     checks.retain(|check| {
         let column = columns.iter_mut().find(|column| check.column.as_ref() == Some(&column.name));
         let Some(column) = column else { return true };
+        // A column with its own charset doesn't inherit the table's collation.
         let collation = match (&column.collation, &column.charset) {
             (None, None) => &options.collation,
             (collation, _) => collation,
         };
-        let json = column.ty == ColumnType::Text(Size::Long)
+        let is_json = column.ty == ColumnType::Text(Size::Long)
             && collation.as_deref() == Some("utf8mb4_bin")
             && asks_for_json(&check.expression, &column.name);
-        if json {
+        if is_json {
             column.ty = ColumnType::Json;
             column.charset = None;
             column.collation = None;
         }
-        !json
+        // The type `json` implies its check.
+        !is_json
     });
 }
 

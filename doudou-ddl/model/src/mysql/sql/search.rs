@@ -8,7 +8,7 @@ use super::identifier;
 use super::lex::{Token, tokens};
 use crate::declared::names::hash;
 use crate::declared::words::{NGRAM, PIECE, is_ngram};
-use crate::mysql::model::{Index, IndexKey, IndexKind, Server, Table};
+use crate::mysql::model::{Index, IndexKey, IndexKind, IndexPart, Server, Table};
 
 /// One of [`LETTERS`](crate::declared::words::LETTERS), in lower case and as UTF-8. The server
 /// would validate a text again after each match, which takes quadratic time; it doesn't for bytes.
@@ -49,15 +49,21 @@ pub fn words_column(index: &Index, server: &Server) -> Option<String> {
 #[doc(hidden)]
 pub fn words_definition(index: &Index, server: &Server) -> Option<String> {
     let name = identifier(&words_column(index, server)?);
+
     // The server refuses a bare `char` column, because `sql_mode` decides on its padding.
     let trimmed = |column| format!("rtrim({})", identifier(column));
     let columns = index.columns().map(trimmed).collect::<Vec<_>>().join(", ");
     let text = folded(&format!("concat_ws(' ', {columns})"));
+
+    // The group captures up to `PIECE` letters, or one other non-ASCII character. Any other ASCII
+    // character matches outside the group, so it is replaced by just the space.
     let word = format!(r"((?:{LETTER}){{1,{PIECE}}}|[\xC2-\xF4][\x80-\xBF]+)|[\x00-\x7F]");
     let word = super::string(&word);
     let codes = format!("hex(regexp_replace(CAST({text} AS binary), {word}, '\\\\1 '))");
-    // `replace` would take quadratic time.
+    // A real space after the code of each space separates the words for the server. `replace` would
+    // take quadratic time.
     let words = format!("regexp_replace(CAST({codes} AS binary), '20', '20 ')");
+
     let size = format!("octet_length(concat_ws(' ', {columns}))");
     Some(format!(
         "{name} longtext CHARACTER SET ascii GENERATED ALWAYS AS \
@@ -74,19 +80,26 @@ pub(super) fn fold_words(table: &mut Table) {
             continue;
         };
         let Some(generated) = &table.columns[at].generated else { continue };
-        let names = tokens(&generated.expression).into_iter().flatten();
-        let sources: Vec<_> = names
-            .filter_map(|spanned| match spanned.token {
-                Token::Name(name) => Some(name.into_owned()),
-                _ => None,
-            })
-            .collect();
-        // The expression lists the columns twice.
-        let sources = || sources[..sources.len() / 2].iter().map(String::as_str);
-        if table.columns[at].name == words_name(sources()) {
+
+        // The expression lists the columns twice: for the size, and for the words.
+        let names = quoted_names(&generated.expression);
+        let sources = names[..names.len() / 2].iter().map(String::as_str);
+        // Only a column that `words_definition` made is named after these columns.
+        if table.columns[at].name == words_name(sources.clone()) {
             table.columns.remove(at);
-            index.parts = Index::new("", IndexKind::Fulltext, sources()).parts;
+            index.parts = sources.map(IndexPart::column).collect();
             index.parser = Some(NGRAM.to_owned());
         }
     }
+}
+
+/// Returns the names in backticks, or none if the SQL is malformed.
+fn quoted_names(sql: &str) -> Vec<String> {
+    let mut names = Vec::new();
+    for spanned in tokens(sql).unwrap_or_default() {
+        if let Token::Name(name) = spanned.token {
+            names.push(name.into_owned());
+        }
+    }
+    names
 }

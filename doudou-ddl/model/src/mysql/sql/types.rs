@@ -42,11 +42,13 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
         }
         "real" | "float8" => float(cursor, true)?,
         "bit" => bit(cursor)?,
-        "char" | "character" if cursor.word("varying") => ColumnType::Varchar(needed(cursor)?),
+        "char" | "character" if cursor.word("varying") => {
+            ColumnType::Varchar(required_length(cursor)?)
+        }
         "char" | "character" => ColumnType::Char(cursor.length()?.unwrap_or(1)),
-        "varchar" | "varcharacter" => ColumnType::Varchar(needed(cursor)?),
+        "varchar" | "varcharacter" => ColumnType::Varchar(required_length(cursor)?),
         "binary" => ColumnType::Binary(cursor.length()?.unwrap_or(1)),
-        "varbinary" => ColumnType::Varbinary(needed(cursor)?),
+        "varbinary" => ColumnType::Varbinary(required_length(cursor)?),
         "nchar" | "nvarchar" | "national" => {
             let message =
                 format!("`{word}` implies a charset: write char or varchar and set the charset");
@@ -66,9 +68,9 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
         "mediumblob" => ColumnType::Blob(Size::Medium),
         "longblob" => ColumnType::Blob(Size::Long),
         "date" => ColumnType::Date,
-        "time" => ColumnType::Time(digits(cursor)?),
-        "datetime" => ColumnType::DateTime(digits(cursor)?),
-        "timestamp" => ColumnType::Timestamp(digits(cursor)?),
+        "time" => ColumnType::Time(fractional_digits(cursor)?),
+        "datetime" => ColumnType::DateTime(fractional_digits(cursor)?),
+        "timestamp" => ColumnType::Timestamp(fractional_digits(cursor)?),
         "year" => {
             cursor.length::<u8>()?;
             ColumnType::Year
@@ -149,13 +151,14 @@ fn bit(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlError> {
     }
 }
 
-fn needed(cursor: &mut Cursor<'_>) -> Result<u32, SqlError> {
+fn required_length(cursor: &mut Cursor<'_>) -> Result<u32, SqlError> {
     match cursor.length()? {
         Some(length) => Ok(length),
         None => Err(cursor.error("expected a length in brackets")),
     }
 }
 
+/// Returns the smallest type that holds `blob(bytes)`. A length of 0 is like none.
 fn blob(bytes: Option<u32>) -> ColumnType {
     ColumnType::Blob(match bytes {
         Some(1..=0xff) => Size::Tiny,
@@ -165,7 +168,7 @@ fn blob(bytes: Option<u32>) -> ColumnType {
     })
 }
 
-fn digits(cursor: &mut Cursor<'_>) -> Result<u8, SqlError> {
+fn fractional_digits(cursor: &mut Cursor<'_>) -> Result<u8, SqlError> {
     match cursor.length()?.unwrap_or(0) {
         digits @ 0..=6 => Ok(digits),
         _ => Err(cursor.error("a second has 0 to 6 digits")),

@@ -23,10 +23,16 @@ pub fn default_value(text: &str) -> Result<Option<DefaultValue>, SqlError> {
     if cursor.words(&["null"]) && cursor.is_done() {
         return Ok(None);
     }
+
+    // A literal counts only if nothing follows it: `1 + a` is an expression.
     cursor.rewind();
-    if let Some(value) = plain(&mut cursor)? {
+    if let Some(value) = literal_or_clock(&mut cursor)?
+        && cursor.is_done()
+    {
         return Ok(Some(value));
     }
+
+    // An expression is kept as written, so check that it can't end the clause that it is put into.
     cursor.rewind();
     while !cursor.is_done() {
         if [",", ";", ")"].iter().any(|symbol| cursor.is_symbol(symbol)) {
@@ -45,7 +51,7 @@ pub(super) fn without_brackets(text: &str) -> &str {
 }
 
 /// Consumes a literal or `CURRENT_TIMESTAMP`.
-fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
+fn literal_or_clock(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
     let value = match cursor.peek() {
         Some(Token::Text(_)) => Some(DefaultValue::Literal(texts(cursor))),
         Some(Token::Word(word)) => {
@@ -56,6 +62,7 @@ fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
                 "false" => Some(DefaultValue::Literal("0".to_owned())),
                 "date" | "time" | "timestamp" => text_behind(cursor).map(DefaultValue::Literal),
                 "_binary" => text_behind(cursor).map(|text| DefaultValue::Bytes(text.into_bytes())),
+                // A charset introducer, as in `_utf8mb4'a'`.
                 _ if word.starts_with('_') => text_behind(cursor).map(DefaultValue::Literal),
                 _ => clock(cursor, &word)?.map(DefaultValue::CurrentTimestamp),
             }
@@ -73,7 +80,7 @@ fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
         }
         _ => number(cursor).map(DefaultValue::Literal),
     };
-    Ok(value.filter(|_| cursor.is_done()))
+    Ok(value)
 }
 
 /// Consumes and concatenates adjacent string literals.
@@ -86,8 +93,10 @@ fn texts(cursor: &mut Cursor<'_>) -> String {
     all
 }
 
+/// Consumes the string that follows a prefix such as `date`, if there is one.
 fn text_behind(cursor: &mut Cursor<'_>) -> Option<String> {
-    matches!(cursor.peek(), Some(Token::Text(_))).then(|| texts(cursor))
+    let Some(Token::Text(_)) = cursor.peek() else { return None };
+    Some(texts(cursor))
 }
 
 /// Consumes a number with an optional sign. Accepts `-(5)`, which is how MySQL shows `-5` in an
@@ -97,21 +106,25 @@ fn number(cursor: &mut Cursor<'_>) -> Option<String> {
     if !negative {
         cursor.symbol("+");
     }
-    let bracket = cursor.symbol("(");
+    let has_bracket = cursor.symbol("(");
     let Some(Token::Number(digits)) = cursor.peek() else { return None };
     let number = format!("{}{digits}", if negative { "-" } else { "" });
     cursor.skip();
-    (!bracket || cursor.symbol(")")).then_some(number)
+    if has_bracket && !cursor.symbol(")") {
+        return None;
+    }
+    Some(number)
 }
 
 /// Returns the precision if `word` is `CURRENT_TIMESTAMP` or a synonym.
 pub(super) fn clock(cursor: &mut Cursor<'_>, word: &str) -> Result<Option<u8>, SqlError> {
-    let bare = ["current_timestamp", "localtime", "localtimestamp"].contains(&word);
-    if !bare && word != "now" {
+    let is_keyword = ["current_timestamp", "localtime", "localtimestamp"].contains(&word);
+    if !is_keyword && word != "now" {
         return Ok(None);
     }
     if !cursor.is_symbol("(") {
-        return Ok(bare.then_some(0));
+        // `now` is only a function, so without parentheses it is a name.
+        return Ok(is_keyword.then_some(0));
     }
     if matches!(cursor.ahead(1), Some(Token::Symbol(")"))) {
         cursor.skip_group()?;
@@ -125,11 +138,17 @@ pub(super) fn clock(cursor: &mut Cursor<'_>, word: &str) -> Result<Option<u8>, S
 
 /// Decodes hexadecimal digits. An odd number of digits implies a leading zero.
 fn bytes(digits: &str) -> Vec<u8> {
-    let value = |digit: u8| (digit as char).to_digit(16).map_or(0, |value| value as u8);
     let digits = digits.as_bytes();
-    let (head, pairs) = digits.split_at(digits.len() % 2);
-    let pairs = pairs.chunks_exact(2).map(|pair| pair.iter().fold(0, |n, &d| n << 4 | value(d)));
-    head.iter().map(|&digit| value(digit)).chain(pairs).collect()
+    let (odd_digit, pairs) = digits.split_at(digits.len() % 2);
+    let mut bytes: Vec<u8> = odd_digit.iter().copied().map(hex_value).collect();
+    for pair in pairs.chunks_exact(2) {
+        bytes.push((hex_value(pair[0]) << 4) | hex_value(pair[1]));
+    }
+    bytes
+}
+
+fn hex_value(digit: u8) -> u8 {
+    char::from(digit).to_digit(16).map_or(0, |value| value as u8)
 }
 
 #[cfg(test)]

@@ -41,16 +41,11 @@ pub fn column_def(
     position: &str,
     server: &Server,
 ) -> ColumnDef {
-    let mut ty = column.ty.to_string();
-    if let Some(charset) = &column.charset {
-        push(&mut ty, &["CHARACTER SET", charset]);
-    }
-    if let Some(collation) = &column.collation {
-        push(&mut ty, &["COLLATE", collation]);
-    }
     let mut definition = ColumnDef::new(column.name.clone());
-    definition.custom(ty);
+    definition.custom(type_with_charset(column));
+    // The clauses that sea-query can't write, each after a space. The module's header lists them.
     let mut extra = String::new();
+
     // A nullable `timestamp` needs an explicit `NULL`.
     let states_null = !column.nullable || matches!(column.ty, ColumnType::Timestamp(_));
     if let Some(generated) = &column.generated {
@@ -64,6 +59,7 @@ pub fn column_def(
     } else if states_null {
         definition.null();
     }
+
     if let Some(default) = &column.default {
         let sql = default_sql(default, &column.ty, server);
         definition.default(Expr::Keyword(Keyword::Custom(sql.into())));
@@ -86,12 +82,27 @@ pub fn column_def(
     if let Some(check) = check {
         push(&mut extra, &[&check_clause(None, check)]);
     }
-    if let Some(extra) = (extra + position).strip_prefix(' ') {
-        definition.extra(extra);
+    extra.push_str(position);
+
+    if let Some(clauses) = extra.strip_prefix(' ') {
+        definition.extra(clauses);
     }
     definition
 }
 
+/// Returns a column's type, followed by its charset and collation if it has them.
+fn type_with_charset(column: &Column) -> String {
+    let mut sql = column.ty.to_string();
+    if let Some(charset) = &column.charset {
+        push(&mut sql, &["CHARACTER SET", charset]);
+    }
+    if let Some(collation) = &column.collation {
+        push(&mut sql, &["COLLATE", collation]);
+    }
+    sql
+}
+
+/// Returns the text that `write` appends to an empty string.
 fn written(write: impl FnOnce(&mut String)) -> String {
     let mut sql = String::new();
     write(&mut sql);
@@ -110,6 +121,7 @@ pub fn key_name(name: &str) -> String {
     name.replace('`', "``")
 }
 
+/// Appends each word after a space.
 fn push(sql: &mut String, words: &[&str]) {
     for word in words {
         sql.push(' ');
@@ -127,12 +139,12 @@ pub fn default_sql(default: &DefaultValue, ty: &ColumnType, server: &Server) -> 
         DefaultValue::CurrentTimestamp(digits) => current_timestamp(*digits),
         DefaultValue::Expression(expression) => return format!("({expression})"),
     };
-    let bare = server.is_mariadb()
-        || match default {
-            DefaultValue::CurrentTimestamp(digits) => has_clock(ty, *digits),
-            _ => !takes_expressions_only(ty),
-        };
-    if bare { sql } else { format!("({sql})") }
+
+    let mysql_needs_parentheses = match default {
+        DefaultValue::CurrentTimestamp(digits) => !has_clock(ty, *digits),
+        _ => takes_expressions_only(ty),
+    };
+    if mysql_needs_parentheses && !server.is_mariadb() { format!("({sql})") } else { sql }
 }
 
 /// Whether MySQL accepts `CURRENT_TIMESTAMP(digits)` without parentheses as the default of this
@@ -175,8 +187,12 @@ pub fn index(index: &Index, server: &Server) -> String {
         IndexKind::Fulltext => key.name(key_name(&index.name)).full_text(),
         IndexKind::Plain | IndexKind::Spatial => key.name(key_name(&index.name)),
     };
+
+    // On MariaDB, invisible columns stand in for a condition and for the `ngram` parser.
     let mut parts: Vec<_> = index.parts.iter().map(index_part).collect();
-    if let Some((column, last)) = condition_column(index, server).zip(parts.last_mut()) {
+    if let Some(column) = condition_column(index, server)
+        && let Some(last) = parts.last_mut()
+    {
         *last = column.into();
     }
     let words = words_column(index, server);
@@ -186,6 +202,7 @@ pub fn index(index: &Index, server: &Server) -> String {
     for part in parts {
         key.col(part);
     }
+
     let mut sql = String::from(if index.kind == IndexKind::Spatial { "SPATIAL " } else { "" });
     MysqlQueryBuilder.prepare_table_index_expression(&key, &mut sql);
     if let Some(size) = index.key_block_size {
@@ -194,7 +211,9 @@ pub fn index(index: &Index, server: &Server) -> String {
     if let Some(method) = &index.method {
         push(&mut sql, &["USING", method]);
     }
-    if let (Some(parser), None) = (&index.parser, words) {
+    if let Some(parser) = &index.parser
+        && words.is_none()
+    {
         push(&mut sql, &["WITH PARSER", &identifier(parser)]);
     }
     if !index.comment.is_empty() {
@@ -235,6 +254,8 @@ pub fn foreign_key(key: &ForeignKey) -> String {
         built.on_update(action(on_update));
     }
     let mut sql = clause(|alter| alter.add_foreign_key(&built)).split_off("ADD ".len());
+
+    // sea-query doesn't write the parent's database, so insert it before the parent's name.
     if let Some(database) = &key.database
         && let Some(at) = sql.rfind(&format!(" {} (`", identifier(&key.table)))
     {
@@ -283,8 +304,11 @@ pub fn options(options: &TableOptions) -> String {
         create.collate(collation);
     }
     let mut sql = written(|sql| MysqlQueryBuilder.prepare_table_opt(&create, sql));
-    let format = options.row_format.iter().map(|format| ("ROW_FORMAT", format));
-    for (name, value) in format.chain(options.more.iter().map(|(name, value)| (&**name, value))) {
+
+    if let Some(format) = &options.row_format {
+        push(&mut sql, &[&option("ROW_FORMAT", format)]);
+    }
+    for (name, value) in &options.more {
         push(&mut sql, &[&option(name, value)]);
     }
     if !options.comment.is_empty() {
@@ -297,29 +321,26 @@ pub fn options(options: &TableOptions) -> String {
 /// `foreign_keys` is true.
 #[must_use]
 pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> String {
-    let of_column = |check: &&Check| server.is_mariadb() && check.column.is_some();
-    let columns = table.columns.iter().map(|declared| {
-        let own = |check: &&Check| check.column.as_ref().is_some_and(|name| *name == declared.name);
-        let check = table.checks.iter().filter(of_column).find(own);
-        let inherited = declared.charset.is_none() && declared.collation.is_some();
-        if inherited && declared.collation == table.options.collation {
-            // Repeating the table's collation would make it explicit on the column.
-            column(&Column { collation: None, ..declared.clone() }, check, server)
-        } else {
-            column(declared, check, server)
-        }
-    });
-    let hidden =
-        |index| condition_definition(index, server).or_else(|| words_definition(index, server));
-    let columns = columns.chain(table.indexes.iter().filter_map(hidden));
-    let indexes = table.primary_key.iter().chain(&table.indexes).map(|key| index(key, server));
-    let keys = table.foreign_keys.iter().filter(|_| foreign_keys).map(foreign_key);
-    let checks = table
-        .checks
-        .iter()
-        .filter(|check| !of_column(check))
-        .map(|constraint| check(constraint, server));
-    let lines: Vec<_> = columns.chain(indexes).chain(keys).chain(checks).collect();
+    // MariaDB keeps a column-level check with its column. On MySQL, all checks belong to the table.
+    let (column_checks, table_checks): (Vec<&Check>, Vec<&Check>) =
+        table.checks.iter().partition(|check| server.is_mariadb() && check.column.is_some());
+
+    let mut lines = Vec::new();
+    for column in &table.columns {
+        let check = column_checks.iter().find(|check| check.column.as_ref() == Some(&column.name));
+        lines.push(column_in_table(table, column, check.copied(), server));
+    }
+    for index in &table.indexes {
+        let invisible_column =
+            condition_definition(index, server).or_else(|| words_definition(index, server));
+        lines.extend(invisible_column);
+    }
+    lines.extend(table.primary_key.iter().chain(&table.indexes).map(|key| index(key, server)));
+    if foreign_keys {
+        lines.extend(table.foreign_keys.iter().map(foreign_key));
+    }
+    lines.extend(table_checks.into_iter().map(|constraint| check(constraint, server)));
+
     let mut sql = format!("(\n  {}\n)", lines.join(",\n  "));
     let options = options(&table.options);
     if !options.is_empty() {
@@ -332,6 +353,21 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
         sql.push_str(partitioning);
     }
     sea_query::Table::create().table(table.name.clone()).extra(sql).to_string(MysqlQueryBuilder)
+}
+
+/// Writes a column of `CREATE TABLE`, without a collation that it inherits from the table.
+fn column_in_table(
+    table: &Table,
+    declared: &Column,
+    check: Option<&Check>,
+    server: &Server,
+) -> String {
+    let states_only_collation = declared.charset.is_none() && declared.collation.is_some();
+    if states_only_collation && declared.collation == table.options.collation {
+        // Repeating the table's collation would make it explicit on the column.
+        return column(&Column { collation: None, ..declared.clone() }, check, server);
+    }
+    column(declared, check, server)
 }
 
 /// Returns one table option. `STORAGE` is the only one that takes no `=`.

@@ -5,7 +5,7 @@ use super::additions::is_constrained;
 use super::others::held_by;
 use super::state::TableDiff;
 use crate::Program;
-use crate::declared::{Column, IndexKind};
+use crate::declared::{Column, DefaultValue, IndexKind};
 use crate::is_required;
 use crate::release::model::difference::{Verdict, sentence};
 use crate::release::model::rule::Rule;
@@ -13,26 +13,37 @@ use crate::release::model::transition::{Action, Stage, Transition};
 use crate::release::model::usage::{ColumnUse, Inserts, TableUse, zero};
 
 impl TableDiff<'_> {
-    /// Decides whether to drop the undeclared column at index `at` of the existing table. A column
+    /// Decides whether to drop the undeclared column at `position` in the existing table. A column
     /// that stays is adjusted so that this version's inserts can omit it.
-    pub(super) fn drop_column(&mut self, at: usize) {
-        let mut column = self.actual.columns[at].clone();
+    pub(super) fn drop_column(&mut self, position: usize) {
+        let mut column = self.actual.columns[position].clone();
         let name = column.name.clone();
-        let is_twin = |transition: &&Transition| {
-            transition.twin() == Some(&name) && self.own.column(&transition.target).is_some()
-        };
-        if self.transitions.iter().any(is_twin) {
+
+        // The rename of a field decides on its old column.
+        let is_twin_of_field = self.transitions.iter().any(|transition| {
+            transition.twin() == Some(name.as_str())
+                && self.own.column(&transition.target).is_some()
+        });
+        if is_twin_of_field {
             return;
         }
-        let mut verdict = self.drop_verdict(&name);
+
+        // A drop that is otherwise due still waits while the column is part of a primary key that
+        // stays, or while a `fill` has yet to read it.
         let is_in_key = self.actual.key_columns().any(|key| key == name);
-        let key_delay = self.key_delay.clone().filter(|_| is_in_key);
+        let key_delay = if is_in_key { self.key_delay.clone() } else { None };
         let is_in_held_key = key_delay.is_some();
-        let is_only_late =
-            verdict == Verdict::Now && !is_in_held_key && self.is_dropped_later(&name);
-        if verdict == Verdict::Now && (is_in_held_key || is_only_late) {
-            verdict = key_delay.unwrap_or(Verdict::Next);
+        let mut verdict = self.drop_verdict(&name);
+        let mut stays_only_for_fill = false;
+        if verdict == Verdict::Now {
+            if let Some(delay) = key_delay {
+                verdict = delay;
+            } else if self.is_dropped_later(&name) {
+                verdict = Verdict::Next;
+                stays_only_for_fill = true;
+            }
         }
+
         if matches!(verdict, Verdict::Now | Verdict::Next) {
             self.bridge.drops.push((self.actual.full_name(), Some(name.clone())));
         }
@@ -41,8 +52,9 @@ impl TableDiff<'_> {
         if verdict == Verdict::Now {
             return;
         }
-        if is_only_late {
-            // It may lose its key in this pass, which a counter needs.
+
+        if stays_only_for_fill {
+            // The column may lose its key in this pass, and can't be auto-incremented without one.
             column.auto = None;
             column.sequence = None;
         } else {
@@ -53,11 +65,21 @@ impl TableDiff<'_> {
             }
             self.bridge.keeps_undeclared = true;
         }
-        let before = self.actual.columns[..at].iter().rev();
-        let position =
-            |old: &Column| self.table.columns.iter().position(|own| own.name == old.name);
-        let at = before.filter_map(position).next().map_or(0, |at| at + 1);
-        self.table.columns.insert(at, column);
+
+        let planned_position = self.planned_position(position);
+        self.table.columns.insert(planned_position, column);
+    }
+
+    /// Returns the place in the planned table for the existing column at `position`: after the
+    /// nearest of its predecessors that the planned table has, so that it needn't move.
+    fn planned_position(&self, position: usize) -> usize {
+        for predecessor in self.actual.columns[..position].iter().rev() {
+            let mut planned = self.table.columns.iter();
+            if let Some(found) = planned.position(|column| column.name == predecessor.name) {
+                return found + 1;
+            }
+        }
+        0
     }
 
     fn is_external_for_command(&self) -> bool {
@@ -67,13 +89,15 @@ impl TableDiff<'_> {
     /// Adjusts a column that stays, so that this version's inserts can omit it.
     fn allow_omission(&mut self, column: &mut Column) {
         let name = column.name.clone();
+        let has_down = self.transitions.iter().any(|transition| {
+            transition.down.contains(&name) && self.is_declared(&transition.target)
+        });
+
         if self.is_written_back(&name) {
+            // The column can stay required only if the trigger sets it before the database checks
+            // it.
             column.nullable |= !self.kind().triggers_precede_checks();
-        } else if is_constrained(self.actual, &name)
-            && self.transitions.iter().any(|transition| {
-                transition.down.contains(&name) && self.is_declared(&transition.target)
-            })
-        {
+        } else if has_down && is_constrained(self.actual, &name) {
             // The trigger that writes this old column is removed in this pass. Make the column
             // nullable without a default, because the same default in all new rows would violate
             // its constraint.
@@ -90,22 +114,27 @@ impl TableDiff<'_> {
     /// Whether, after this pass, a trigger still computes the old column `name` from one of this
     /// struct's fields, using a `down` expression.
     fn is_written_back(&self, name: &String) -> bool {
-        let ends = |transition: &Transition| {
-            self.bridge.tasks.iter().any(|task| {
-                task.transition.target == transition.target && matches!(task.action, Action::Forget)
-            })
-        };
         self.all_transitions().any(|transition| {
             transition.down.contains(name)
                 && self.is_declared(&transition.target)
-                && !ends(transition)
+                && !self.ends_in_this_pass(transition)
         })
     }
 
+    fn ends_in_this_pass(&self, transition: &Transition) -> bool {
+        self.bridge.tasks.iter().any(|task| {
+            task.transition.target == transition.target && matches!(task.action, Action::Forget)
+        })
+    }
+
+    /// Decides when a column without a field can be dropped. If the column's own transition is all
+    /// that holds it, this also plans the end of that transition.
     fn drop_verdict(&mut self, name: &str) -> Verdict {
         if let Some(waits) = Verdict::waits(&self.readers(name)) {
             return waits;
         }
+
+        // Only the command drops columns.
         match self.situation.role {
             Role::Command if self.is_external_for_command() => {
                 return Verdict::Left("another program owns it".into());
@@ -116,17 +145,16 @@ impl TableDiff<'_> {
                 return Verdict::Left("another version may use it".into());
             }
         }
+
         // Check only the unmanaged objects that name the column in their SQL text. The planners
         // handle dependencies that the database tracks.
-        if let Some(held) = held_by(
-            self.titles(|object| object.is_code() && object.uses(name)),
-            name,
-            "change that",
-        ) {
+        let mentioning = self.titles(|object| object.is_code() && object.uses(name));
+        if let Some(held) = held_by(mentioning, name, "change that") {
             return held;
         }
-        if let Some(transition) =
-            self.transition(name).filter(|transition| transition.stage > Stage::Abandoned)
+
+        if let Some(transition) = self.transition(name)
+            && transition.stage > Stage::Abandoned
         {
             // A column that mirrors another one, or whose backfill is unfinished, is marked as
             // abandoned. It keeps its record until it is dropped, which shows later syncs that its
@@ -137,12 +165,14 @@ impl TableDiff<'_> {
             self.plan(transition.clone(), if is_stale { Action::Abandon } else { Action::Forget });
             return Verdict::Next;
         }
-        if self
+
+        let is_read_by_transition = self
             .all_transitions()
-            .any(|transition| transition.stage > Stage::Abandoned && transition.reads(name))
-        {
+            .any(|transition| transition.stage > Stage::Abandoned && transition.reads(name));
+        if is_read_by_transition {
             return Verdict::Next;
         }
+
         self.delay(&[], Some(name)).unwrap_or(Verdict::Now)
     }
 
@@ -160,19 +190,18 @@ impl TableDiff<'_> {
     /// This version's inserts would fail in that trigger.
     fn check_conversion(&mut self, column: &Column) {
         let names = self.with_heirs(&column.name);
+        let heirs = &names[1..];
         let is_converted =
-            names[1..].iter().filter_map(|heir| self.transition(heir)).any(Transition::is_fill);
+            heirs.iter().filter_map(|heir| self.transition(heir)).any(Transition::is_fill);
+        // The trigger needs a value if some version has required the old or the new column.
         let was_required =
             self.applied().any(|(_, used)| uses_any(used, &names, |used| !used.is_nullable));
-        if is_converted
-            && was_required
-            && column.nullable
-            && !column.has_default()
-            && self.was_written(&names)
-        {
+        let gets_null = column.nullable && !column.has_default();
+
+        if is_converted && was_required && gets_null && self.was_written(&names) {
             let advice = format!(
                 "the trigger of `{}` needs a value; first finish that change with `{Program} sync --allow-drop`",
-                names[1]
+                heirs[0]
             );
             self.note(
                 format!("accept inserts without `{}`", column.name),
@@ -186,17 +215,21 @@ impl TableDiff<'_> {
     fn check_omission(&mut self, column: &Column) {
         let name = &column.name;
         let names = self.with_heirs(name);
-        let uses = |used: &TableUse, test| uses_any(used, &names, test);
+        // A column that a transition writes gets its value from the trigger.
         if !self.was_written(&names) || self.transition(name).is_some() {
             return;
         }
-        let mut unique = self.actual.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
+
+        let is_unique = self.actual.indexes.iter().any(|index| {
+            index.kind == IndexKind::Unique
+                && names.iter().any(|name| Rule::Index(index).uses(name))
+        });
         let verdict = if Inserts::of(column) == Inserts::Set {
+            // The column has no default, so it gets `NULL`.
+            let requiring = self.having(|used| uses_any(used, &names, |used| !used.is_nullable));
             let advice = "can't read NULL; remove the field when that version is gone";
-            Verdict::unless_used(&self.having(|used| uses(used, |used| !used.is_nullable)), advice)
-        } else if column.literal_default().is_some()
-            && unique.any(|index| names.iter().any(|name| Rule::Index(index).uses(name)))
-        {
+            Verdict::unless_used(&requiring, advice)
+        } else if is_unique && column.literal_default().is_some() {
             Verdict::refused(
                 "its default would repeat in a unique index; first release it as an `Option` without a default",
             )
@@ -213,32 +246,45 @@ impl TableDiff<'_> {
     fn accept_inserts(&mut self, column: &mut Column) {
         let name = column.name.clone();
         let names = self.with_heirs(&name);
-        let picky = self.having(|used| uses_any(used, &names, |used| !used.reads_zero));
-        let readers = self.having(|used| uses_any(used, &names, |used| !used.is_nullable));
-        let is_free = !names.iter().any(|name| is_constrained(self.actual, name));
-        let zero = zero(column, &self.capacity(column)).filter(|_| picky.is_empty() && is_free);
-        let verdict = match zero {
-            _ if self.situation.role == Role::Unrecorded => Verdict::refused(
+        let requiring = self.having(|used| uses_any(used, &names, |used| !used.is_nullable));
+        let default = self.safe_zero(column, &names);
+
+        let verdict = if self.situation.role == Role::Unrecorded {
+            // Without records, this version may be the older one, and must not undo a migration.
+            Verdict::refused(
                 "the column is required, and the struct lacks it; run a version that has the field, \
                  or give that field a `default` first",
-            ),
-            None if !readers.is_empty() => Verdict::unless_used(
-                &readers,
+            )
+        } else if default.is_none() && !requiring.is_empty() {
+            Verdict::unless_used(
+                &requiring,
                 "needs a value in every row, and zero is not valid for the column's type or its \
                  constraints; first release a version in which the field is an `Option` or has a \
                  `default`, then remove it",
-            ),
-            zero => {
-                column.nullable = zero.is_none();
-                column.default = zero;
-                Verdict::Now
-            }
+            )
+        } else {
+            column.nullable = default.is_none();
+            column.default = default;
+            Verdict::Now
         };
-        let caution = sentence(&readers, "reads zero or an empty value in those rows")
-            .filter(|_| verdict == Verdict::Now);
-        self.need(format!("accept inserts without `{name}`"), verdict)
-            .states(format!("an insert needs a value for `{name}`, which has no field"))
-            .caution = caution;
+
+        let is_accepted = verdict == Verdict::Now;
+        let difference = self.need(format!("accept inserts without `{name}`"), verdict);
+        difference.states(format!("an insert needs a value for `{name}`, which has no field"));
+        if is_accepted {
+            difference.caution = sentence(&requiring, "reads zero or an empty value in those rows");
+        }
+    }
+
+    /// Returns the zero value of a column's type, if every running version can read it and no
+    /// constraint may reject it. `names` lists the column and its heirs, which get the value too.
+    fn safe_zero(&self, column: &Column, names: &[String]) -> Option<DefaultValue> {
+        let unable_to_read = self.having(|used| uses_any(used, names, |used| !used.reads_zero));
+        let has_constraint = names.iter().any(|name| is_constrained(self.actual, name));
+        if has_constraint || !unable_to_read.is_empty() {
+            return None;
+        }
+        zero(column, &self.capacity(column))
     }
 }
 

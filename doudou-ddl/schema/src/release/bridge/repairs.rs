@@ -11,11 +11,16 @@ impl TableDiff<'_> {
     /// `Sound` means that the trigger works again, but the rows haven't been verified since it was
     /// missing.
     pub(super) fn fault(&self, transition: &Transition) -> Option<Health> {
-        let fault = self.situation.facts.faults.get(&transition.number).copied();
-        fault
-            .or((transition.is_suspect && transition.stage == Stage::Open).then_some(Health::Sound))
+        if let Some(health) = self.situation.facts.faults.get(&transition.number) {
+            return Some(*health);
+        }
+        if transition.is_suspect && transition.stage == Stage::Open {
+            return Some(Health::Sound);
+        }
+        None
     }
 
+    /// Adds the repair of a faulty trigger to the differences, with a warning that states the fault.
     pub(super) fn note_fault(
         &mut self,
         transition: &Transition,
@@ -46,26 +51,16 @@ impl TableDiff<'_> {
     /// expression is unknown here.
     pub(super) fn repair_transitions(&mut self) {
         for transition in self.transitions.clone() {
-            let Some(health) =
-                self.fault(transition).filter(|_| self.actual.column(&transition.target).is_some())
-            else {
+            let Some(health) = self.fault(transition) else { continue };
+            if self.actual.column(&transition.target).is_none() {
                 continue;
-            };
-            if let Some(twin) = transition.twin().filter(|twin| self.actual.column(twin).is_some())
+            }
+
+            if let Some(old) = transition.twin()
+                && self.actual.column(old).is_some()
             {
-                let names = [twin, &transition.target];
-                let recorded = self
-                    .applied()
-                    .flat_map(|(_, used)| names.map(|name| used.column(name)))
-                    .flatten();
-                let own = names
-                    .into_iter()
-                    .filter_map(|name| self.own.column(name))
-                    .map(|field| field.nullable);
-                let is_required = !recorded
-                    .map(|used| used.is_nullable)
-                    .chain(own)
-                    .any(|is_optional| is_optional);
+                let is_required = !self.is_declared_optional(old)
+                    && !self.is_declared_optional(&transition.target);
                 self.note_fault(transition, health, Verdict::Now);
                 self.plan(transition.clone(), Action::RepairTwins { health, is_required });
             } else if transition.is_fill() && self.own.column(&transition.target).is_none() {
@@ -75,5 +70,13 @@ impl TableDiff<'_> {
                 self.note_fault(transition, health, Verdict::Left(advice));
             }
         }
+    }
+
+    /// Whether this version or a recorded one declares `column` as optional, and so may have
+    /// written `NULL` to it.
+    fn is_declared_optional(&self, column: &str) -> bool {
+        let mut recorded = self.applied().filter_map(|(_, used)| used.column(column));
+        recorded.any(|used| used.is_nullable)
+            || self.own.column(column).is_some_and(|field| field.nullable)
     }
 }

@@ -6,54 +6,86 @@ use super::order::Unready;
 use super::state::TableDiff;
 use super::{Role, settled};
 use crate::Program;
-use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
+use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind, Table};
 use crate::release::model::difference::{Verdict, cost, sentence};
 use crate::release::model::meaning::{effect, of_rule};
 use crate::release::model::rule::Rule;
 use crate::release::model::rule_text::{RuleKind, RuleText};
 use crate::release::model::transition::Transition;
 use crate::release::model::usage::{TableUse, former_name};
+use crate::release::model::version::Version;
+
+/// The two texts by which a struct's index or constraint may be known.
+pub(super) struct RuleTexts {
+    /// The text with the current column and table names.
+    pub(super) current: RuleText,
+    /// The text with the names from before their renames.
+    pub(super) former: RuleText,
+}
+
+impl RuleTexts {
+    fn both(&self) -> [&RuleText; 2] {
+        [&self.current, &self.former]
+    }
+}
 
 impl<'a> TableDiff<'a> {
+    /// Decides on each difference in the indexes and constraints. The planned table begins with all
+    /// of the struct's, so one that is postponed must be removed from it.
     pub(super) fn rules(&mut self) {
         let existing: BTreeSet<_> = Rule::all(self.actual).map(Rule::text).collect();
         let mut declared = BTreeSet::new();
+
         for rule in Rule::all(self.own) {
-            let texts = self.texts(rule);
-            let mut fields = self.own.columns.iter().map(|field| &field.name);
-            if fields.any(|name| self.keeps_old_name(name) && rule.uses(name)) {
+            let mut names = self.own.columns.iter().map(|field| &field.name);
+            if names.any(|name| self.keeps_old_name(name) && rule.uses(name)) {
                 // The existing one stays until its column is renamed.
                 rule.remove_from(&mut self.table);
                 continue;
             }
+
             // During a rename, an index or constraint on the old column doesn't cover the new
             // column, so the new column needs its own.
+            let texts = self.texts(rule);
             let has_twin = self
                 .table
                 .columns
                 .iter()
                 .any(|column| rule.uses(&column.name) && self.has_twin(&column.name));
-            if !existing.contains(&texts[0]) && (has_twin || !existing.contains(&texts[1])) {
+            let exists =
+                existing.contains(&texts.current) || !has_twin && existing.contains(&texts.former);
+            if !exists {
                 self.add_rule(rule, &texts);
                 self.note_postponed_key(rule);
             }
+
             self.change_rule(rule, &texts, has_twin);
-            declared.extend(texts);
+            declared.extend([texts.current, texts.former]);
         }
+
         self.spare_index_names();
+        self.postpone_drops(&existing, &declared);
+    }
+
+    /// Keeps the `existing` indexes and constraints that a running version declares, although they
+    /// aren't among those `declared` by this struct.
+    fn postpone_drops(&mut self, existing: &BTreeSet<RuleText>, declared: &BTreeSet<RuleText>) {
         // The server reformats expressions. If an existing index or constraint with an expression
         // matches no declaration, assume that it may be one that a running version declares.
         let may_be_respelled = Rule::all(self.actual)
             .any(|rule| rule.has_expressions() && !declared.contains(&rule.text()));
-        let used: BTreeSet<_> =
+        let declared_by_users: BTreeSet<_> =
             self.users.iter().flat_map(|(_, used)| used.rules.clone()).collect();
-        for text in used
-            .difference(&declared)
-            .filter(|text| text.kind != RuleKind::Index(IndexKind::Primary))
-        {
+
+        for text in declared_by_users.difference(declared) {
+            // A change of the primary key is decided together with the new one.
+            if text.kind == RuleKind::Index(IndexKind::Primary) {
+                continue;
+            }
+
             let exists = may_be_respelled || existing.iter().any(|other| other.may_be(text));
-            if let Some(waits) =
-                Verdict::waits(&self.having(|used| exists && used.rules.contains(text)))
+            if exists
+                && let Some(waits) = Verdict::waits(&self.having(|used| used.rules.contains(text)))
             {
                 self.bridge.keeps_undeclared = true;
                 self.note(format!("drop the {text}"), waits);
@@ -73,20 +105,29 @@ impl<'a> TableDiff<'a> {
         }
     }
 
-    /// Returns two identifying texts of an index or constraint: with the current column and table
-    /// names, and with the names from before their renames.
-    pub(super) fn texts(&self, rule: Rule<'_>) -> [RuleText; 2] {
-        let column = |name: &str| {
-            let twin = self.transition(name).and_then(|transition| transition.twin());
-            let former = self.own.column(name).and_then(|field| field.renamed_from.as_deref());
-            twin.or(former).unwrap_or(name).to_owned()
-        };
-        let table = |name: &str| {
-            let facts = self.situation.facts;
-            let parent = facts.struct_of(&facts.naming.parse(name));
-            parent.and_then(former_name).map_or(name.to_owned(), |former| former.to_string())
-        };
-        [rule.text(), rule.text_with(&column, &table)]
+    /// Returns the texts that identify an index or constraint of the struct, before and after the
+    /// renames of its columns and of the table that it refers to.
+    pub(super) fn texts(&self, rule: Rule<'_>) -> RuleTexts {
+        let former = rule.text_with(&|column| self.former_column_name(column), &|table| {
+            self.former_table_name(table)
+        });
+        RuleTexts { current: rule.text(), former }
+    }
+
+    /// Returns the name that a field's column had before its rename, or else `name`.
+    fn former_column_name(&self, name: &str) -> String {
+        let twin = self.transition(name).and_then(Transition::twin);
+        let declared = self.own.column(name).and_then(|field| field.renamed_from.as_deref());
+        twin.or(declared).unwrap_or(name).to_owned()
+    }
+
+    /// Returns the name that the table of any struct had before its rename, or else `name`.
+    fn former_table_name(&self, name: &str) -> String {
+        let facts = self.situation.facts;
+        match facts.struct_of(&facts.naming.parse(name)).and_then(former_name) {
+            Some(former) => former.to_string(),
+            None => name.to_owned(),
+        }
     }
 
     fn has_twin(&self, column: &str) -> bool {
@@ -96,71 +137,97 @@ impl<'a> TableDiff<'a> {
 
     /// Postpones or refuses a change to the options of an existing index or constraint, or to a
     /// foreign key's actions, while a running version declares the current ones.
-    fn change_rule(&mut self, rule: Rule<'a>, texts: &[RuleText; 2], has_twin: bool) {
-        let meaning = of_rule(rule);
-        let is_declared = |old: Rule<'_>| {
-            Rule::all(self.own).any(|own| own.text() == texts[0] && of_rule(own) == of_rule(old))
-        };
-        let mut existing = Rule::all(self.actual).filter(|old| texts.contains(&old.text()));
-        let Some(old) = existing.find(|old| !is_declared(*old)) else { return };
-        let search = match (rule, old) {
-            (Rule::Index(new), Rule::Index(old)) if new.parser != old.parser => Some(new),
-            _ => None,
-        };
-        if search.is_none()
-            && Rule::all(self.actual)
-                .any(|other| other.text() == old.text() && of_rule(other) == meaning)
-        {
+    fn change_rule(&mut self, rule: Rule<'a>, texts: &RuleTexts, has_twin: bool) {
+        let Some(old) = self.rule_with_other_options(rule, texts) else { return };
+        // On the new column of a rename, a plain index with other options affects no other version.
+        if has_twin && !rule.restricts() {
             return;
         }
-        // A version that doesn't declare the foreign key expects no cascading action, so adding one
-        // must wait for that version too.
-        let acts = |key: &ForeignKey| effect(key.on_delete).or(effect(key.on_update)).is_some();
-        let needing =
-            self.having(|used| match texts.iter().find(|text| used.rules.contains(text)) {
-                Some(text) => !used.means(text.as_str(), &meaning),
-                None => matches!(rule, Rule::Foreign(key) if acts(key)),
-            });
-        let Some(waits) = Verdict::waits(&needing).filter(|_| !has_twin || rule.restricts()) else {
-            return;
-        };
+        let needing = self.needing_old_options(rule, texts);
+        let Some(waits) = Verdict::waits(&needing) else { return };
+
         let what = if let Rule::Foreign(_) = rule { "actions" } else { "options" };
-        let change = format!("change the {what} of the {}", texts[0]);
+        let change = format!("change the {what} of the {}", texts.current);
         if has_twin {
             let advice =
                 "still uses its current options on the old column; finish the rename first";
             self.note(change, Verdict::unless_used(&needing, advice));
             return;
         }
-        rule.remove_from(&mut self.table);
-        let (Rule::Foreign(new), Rule::Foreign(old)) = (rule, old) else {
-            old.add_to(&mut self.table);
-            // If the full-text parser changes, add the new index beside the old one under a
-            // temporary name, because each version must search with its own parser.
-            self.table.indexes.extend(search.map(|index| Index {
-                name: format!("{:.50}_next", index.name),
-                is_named: true,
-                ..index.clone()
-            }));
-            self.postpone(change, waits);
-            return;
-        };
-        self.table.foreign_keys.push(ForeignKey {
-            parent: new.parent.clone(),
-            references: new.references.clone(),
-            ..old.clone()
-        });
+
+        self.keep_old_options(rule, old);
+
         // If the current action only restricts, postponing is safe: this version's statement merely
         // fails. If it changes rows in a way that this version doesn't expect, refuse.
-        let differs = |old, new| effect(old).is_some() && effect(old) != effect(new);
-        if differs(old.on_delete, new.on_delete) || differs(old.on_update, new.on_update) {
-            let advice = &format!(
+        if let (Rule::Foreign(new), Rule::Foreign(old)) = (rule, old)
+            && has_unexpected_action(old, new)
+        {
+            let advice = format!(
                 "relies on the present action, which would change rows for this version too; first \
                  release code that needs neither, and then run `{Program} sync --ignore-versions`"
             );
-            self.note(change, Verdict::unless_used(&needing, advice));
+            self.note(change, Verdict::unless_used(&needing, &advice));
         } else {
             self.postpone(change, waits);
+        }
+    }
+
+    /// Returns the existing index or constraint that `rule` would replace, because it has the same
+    /// text but other options or actions.
+    fn rule_with_other_options(&self, rule: Rule<'_>, texts: &RuleTexts) -> Option<Rule<'a>> {
+        // A struct may have several with one text, so skip those whose options it declares too.
+        let old = Rule::all(self.actual).find(|old| {
+            texts.both().contains(&&old.text())
+                && !has_rule_with_options(self.own, &texts.current, &of_rule(*old))
+        })?;
+
+        // The wanted one may exist beside the old one. After a change of the full-text parser, that
+        // is the temporary index, which must stay in the planned table.
+        let is_made = has_rule_with_options(self.actual, &old.text(), &of_rule(rule));
+        if is_made && with_new_parser(rule, old).is_none() {
+            return None;
+        }
+        Some(old)
+    }
+
+    /// Returns the running versions that expect other options or actions than `rule` has.
+    fn needing_old_options(&self, rule: Rule<'_>, texts: &RuleTexts) -> Vec<&'a Version> {
+        let options = of_rule(rule);
+        let changes_rows = match rule {
+            Rule::Foreign(key) => {
+                effect(key.on_delete).is_some() || effect(key.on_update).is_some()
+            }
+            _ => false,
+        };
+
+        self.having(|used| match texts.both().into_iter().find(|text| used.rules.contains(text)) {
+            Some(text) => !used.means(text.as_str(), &options),
+            // A version that doesn't declare the foreign key expects no cascading action, so adding
+            // one must wait for that version too.
+            None => changes_rows,
+        })
+    }
+
+    /// Replaces `rule` in the planned table by the existing `old`, which has other options.
+    fn keep_old_options(&mut self, rule: Rule<'_>, old: Rule<'_>) {
+        rule.remove_from(&mut self.table);
+
+        if let (Rule::Foreign(new), Rule::Foreign(old)) = (rule, old) {
+            // The referenced table or columns may be renamed in this pass.
+            self.table.foreign_keys.push(ForeignKey {
+                parent: new.parent.clone(),
+                references: new.references.clone(),
+                ..old.clone()
+            });
+            return;
+        }
+        old.add_to(&mut self.table);
+
+        // If the full-text parser changes, add the new index beside the old one under a temporary
+        // name, because each version must search with its own parser.
+        if let Some(index) = with_new_parser(rule, old) {
+            let name = temporary_name(index);
+            self.table.indexes.push(Index { name, is_named: true, ..index.clone() });
         }
     }
 
@@ -169,58 +236,44 @@ impl<'a> TableDiff<'a> {
     fn spare_index_names(&mut self) {
         let mut indexes = std::mem::take(&mut self.table.indexes);
         for index in indexes.iter_mut().filter(|index| index.is_named) {
-            let core = RuleText::without_uniqueness;
-            let text = core(&Rule::Index(index).text());
-            let is_taken = self
-                .actual
-                .indexes
-                .iter()
-                .any(|old| old.name == index.name && core(&Rule::Index(old).text()) != text);
-            if is_taken
-                && !self
-                    .having(|used| used.rules.iter().all(|other| core(other) != text))
-                    .is_empty()
-            {
-                index.name = format!("{:.50}_next", index.name);
+            // Uniqueness is ignored, because a plain index stands in for a postponed unique one.
+            let text = Rule::Index(index).text().without_uniqueness();
+            let is_name_taken = self.actual.indexes.iter().any(|old| {
+                old.name == index.name && Rule::Index(old).text().without_uniqueness() != text
+            });
+            if !is_name_taken {
+                continue;
+            }
+
+            let unaware = self
+                .having(|used| used.rules.iter().all(|other| other.without_uniqueness() != text));
+            if !unaware.is_empty() {
+                index.name = temporary_name(index);
                 self.bridge.keeps_undeclared = true;
             }
         }
         self.table.indexes = indexes;
     }
 
-    fn add_rule(&mut self, rule: Rule<'a>, texts: &[RuleText; 2]) {
-        let change = format!("add the {}", texts[0]);
+    /// Decides on an index or constraint that the existing table lacks. It adds exactly one
+    /// difference.
+    fn add_rule(&mut self, rule: Rule<'a>, texts: &RuleTexts) {
+        let change = format!("add the {}", texts.current);
+
         // If a plain index was dropped by hand after this version had it, don't recreate it on a
         // restart. Full-text indexes are recreated, because a search fails without one.
-        if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Plain)
-            && self.is_settled(texts[0].as_str())
-        {
+        if is_index(rule, IndexKind::Plain) && self.is_settled(texts.current.as_str()) {
             rule.remove_from(&mut self.table);
             self.note(change, settled::left());
             return;
         }
-        let violating = self.having(|used| {
-            let acts_alike = |text: &RuleText| {
-                !matches!(rule, Rule::Foreign(_))
-                    || used.meanings.is_none()
-                    || used.means(text.as_str(), &of_rule(rule))
-            };
-            rule.restricts()
-                && !texts.iter().any(|text| used.rules.contains(text) && acts_alike(text))
-                && !self.leaves_null(used, rule)
-        });
-        if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Primary) {
-            if self.add_tenant_to_key(rule, &change, &violating) {
-                return;
-            }
-            let advice = "finds rows by the present key; add a unique index instead";
-            let verdict = match Verdict::unless_used(&violating, advice) {
-                Verdict::Now => self.key_delay.clone().unwrap_or(Verdict::Now),
-                refusal => refusal,
-            };
-            self.need(change, verdict).costs(cost::MAY_COPY);
+
+        let violating = self.may_violate(rule, texts);
+        if is_index(rule, IndexKind::Primary) {
+            self.add_primary_key(rule, change, &violating);
             return;
         }
+
         if let Rule::Index(index) = rule
             && let Some((old, waits)) = self.replaced_unique(index)
         {
@@ -229,59 +282,97 @@ impl<'a> TableDiff<'a> {
             self.note(change, waits);
             return;
         }
+
         // Earlier releases of doudou didn't build full-text indexes on every database. If the
         // previous version declared this index too, it ran without it, so the index may be
         // postponed.
         let mut previous =
             self.situation.previous.iter().filter_map(|version| version.table(self.own));
-        if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Fulltext)
-            && previous.any(|used| used.rules.contains(&texts[0]))
+        if is_index(rule, IndexKind::Fulltext)
+            && previous.any(|used| used.rules.contains(&texts.current))
             && let Some(delay) = self.delay(&[], None)
         {
             rule.remove_from(&mut self.table);
             self.note(change, delay);
             return;
         }
-        let is_early = !violating.is_empty() && self.holds_at_once(rule);
-        // Add a foreign key on a new column of the primary key only after that key. Otherwise the
-        // database would create a needless index for it.
-        let is_missing = |name: &str| self.table.key_columns().all(|present| present != name);
-        let awaits_key = matches!(rule, Rule::Foreign(_))
-            && self.own.key_columns().any(|name| rule.uses(name) && is_missing(name));
-        let is_unfilled = awaits_key || self.must_wait(rule);
-        let awaited = if is_early { &[][..] } else { &violating };
-        let delay = self.delay(awaited, None).filter(|_| rule.restricts());
-        let verdict = delay.or(is_unfilled.then_some(Verdict::Next)).unwrap_or(Verdict::Now);
-        let caution = match (&verdict, rule) {
-            (Verdict::Waits { .. } | Verdict::Left(_), _) => {
-                Some("until then, nothing enforces it".to_owned())
-            }
-            (_, Rule::Foreign(key))
-                if self.having(|used| used.rules.contains(&texts[1])).is_empty() =>
-            {
-                self.situation.parent_caution(key)
-            }
-            _ if self.kind().upserts_on_any_index() => sentence(
-                &violating,
-                "fails to write a duplicate, and an upsert of one in raw SQL changes the other row",
-            ),
-            _ => sentence(&violating, "fails to write a duplicate"),
+
+        self.add_or_postpone(rule, texts, change, &violating);
+    }
+
+    /// Returns the running versions whose writes a new constraint may reject, because they don't
+    /// declare it.
+    fn may_violate(&self, rule: Rule<'_>, texts: &RuleTexts) -> Vec<&'a Version> {
+        if !rule.restricts() {
+            return Vec::new();
+        }
+        self.having(|used| {
+            let is_declared = texts.both().into_iter().any(|text| declares(used, rule, text));
+            !is_declared && !self.leaves_null(used, rule)
+        })
+    }
+
+    /// Decides on a new primary key. Unless it only gains the tenant column, it is refused while
+    /// the `violating` versions run.
+    fn add_primary_key(&mut self, rule: Rule<'_>, change: String, violating: &[&Version]) {
+        if self.add_tenant_to_key(rule, &change, violating) {
+            return;
+        }
+
+        let verdict = if violating.is_empty() {
+            self.key_delay.clone().unwrap_or(Verdict::Now)
+        } else {
+            let advice = "finds rows by the present key; add a unique index instead";
+            Verdict::unless_used(violating, advice)
         };
+        self.need(change, verdict).costs(cost::MAY_COPY);
+    }
+
+    /// Decides when an ordinary new index or constraint is created: now, once its columns are
+    /// ready, or once the `violating` versions are gone.
+    fn add_or_postpone(
+        &mut self,
+        rule: Rule<'_>,
+        texts: &RuleTexts,
+        change: String,
+        violating: &[&Version],
+    ) {
+        let is_early = !violating.is_empty() && self.holds_at_once(rule);
         if is_early {
             self.bridge.early_constraints.insert(self.key(&self.table));
         }
+
+        let awaits_columns = self.awaits_primary_key(rule) || self.must_wait(rule);
+        let awaited_versions = if is_early { &[][..] } else { violating };
+        let verdict = if rule.restricts()
+            && let Some(delay) = self.delay(awaited_versions, None)
+        {
+            delay
+        } else if awaits_columns {
+            Verdict::Next
+        } else {
+            Verdict::Now
+        };
+
+        let caution = self.new_rule_caution(rule, texts, &verdict, violating);
         let cost = if let Rule::Index(_) = rule { cost::SCANS } else { self.validation_cost() };
-        let difference = self.note(change, verdict.clone()).costs(cost);
-        difference.states(format!("only the struct has the {}", texts[0]));
+        let is_added_now = verdict == Verdict::Now;
+        let difference = self.note(change, verdict);
+        difference.costs(cost).states(format!("only the struct has the {}", texts.current));
         difference.caution = caution;
-        if verdict == Verdict::Now {
+        if is_added_now {
+            // The sync continues without an early unique index if existing rows violate it.
             difference.is_needed = rule.restricts() && !is_early;
             return;
         }
+
         rule.remove_from(&mut self.table);
-        if let (Rule::Index(index), false) = (rule, is_unfilled) {
-            // While a unique index is postponed, create a plain index on the same columns, so that
-            // lookups are fast.
+
+        // While a unique index is postponed, create a plain index on the same columns, so that
+        // lookups are fast.
+        if let Rule::Index(index) = rule
+            && !awaits_columns
+        {
             self.table.indexes.push(Index {
                 kind: IndexKind::Plain,
                 deferral: Deferral::Never,
@@ -292,63 +383,158 @@ impl<'a> TableDiff<'a> {
         }
     }
 
+    /// Whether `rule` is a foreign key on a column that the primary key gains only after this pass.
+    /// It waits for that key, because the database would otherwise create a needless index for it.
+    fn awaits_primary_key(&self, rule: Rule<'_>) -> bool {
+        matches!(rule, Rule::Foreign(_))
+            && self.own.key_columns().any(|name| {
+                rule.uses(name) && self.table.key_columns().all(|present| present != name)
+            })
+    }
+
+    /// Returns the warning for a new index or constraint: that nothing enforces it while it waits,
+    /// or else which writes of running versions it makes fail.
+    fn new_rule_caution(
+        &self,
+        rule: Rule<'_>,
+        texts: &RuleTexts,
+        verdict: &Verdict,
+        violating: &[&Version],
+    ) -> Option<String> {
+        if matches!(verdict, Verdict::Waits { .. } | Verdict::Left(_)) {
+            return Some("until then, nothing enforces it".to_owned());
+        }
+        if let Rule::Foreign(key) = rule
+            && self.having(|used| used.rules.contains(&texts.former)).is_empty()
+        {
+            return self.situation.parent_caution(key);
+        }
+
+        let risk = if self.kind().upserts_on_any_index() {
+            "fails to write a duplicate, and an upsert of one in raw SQL changes the other row"
+        } else {
+            "fails to write a duplicate"
+        };
+        sentence(violating, risk)
+    }
+
     /// Whether a new constraint is created at once, although a running version doesn't declare it.
     ///
     /// That is so for a unique index, because a single duplicate written during the wait would
     /// prevent it permanently. The exception is a running version that would write the same value
     /// in all its rows.
     fn holds_at_once(&self, rule: Rule<'_>) -> bool {
-        let varies = |used: &TableUse| {
-            self.own.columns.iter().filter(|field| rule.uses(&field.name)).any(|field| {
-                let is_computed =
-                    field.fill.is_some() || field.generated.is_some() || !field.has_plain_default();
-                let twins = self
-                    .all_transitions()
-                    .filter(|transition| transition.writes(&field.name))
-                    .filter_map(Transition::twin);
-                let mut names = twins.map(str::to_owned).chain(self.with_heirs(&field.name));
-                is_computed || names.any(|name| used.column(&name).is_some())
-            })
-        };
         matches!(rule, Rule::Index(_))
             && matches!(self.situation.role, Role::Recorded | Role::Command)
-            && self.users.iter().all(|(_, used)| varies(used) || self.leaves_null(used, rule))
+            && self.users.iter().all(|(_, used)| {
+                self.writes_varying_values(used, rule) || self.leaves_null(used, rule)
+            })
+    }
+
+    /// Whether the rows that a version inserts can differ in a column of `rule`. That is so if the
+    /// column's value is computed, or if the version writes the column or one that mirrors it.
+    fn writes_varying_values(&self, used: &TableUse, rule: Rule<'_>) -> bool {
+        self.own.columns.iter().filter(|field| rule.uses(&field.name)).any(|field| {
+            let is_computed =
+                field.fill.is_some() || field.generated.is_some() || !field.has_plain_default();
+            let writes_old_name = self
+                .all_transitions()
+                .filter(|transition| transition.writes(&field.name))
+                .filter_map(Transition::twin)
+                .any(|old| used.column(old).is_some());
+            let writes_it_or_heir =
+                self.with_heirs(&field.name).iter().any(|name| used.column(name).is_some());
+            is_computed || writes_old_name || writes_it_or_heir
+        })
     }
 
     /// Whether the rows that a version writes always satisfy `rule`, because the version lacks one
     /// of its columns and so leaves that `NULL`.
     pub(super) fn leaves_null(&self, used: &TableUse, rule: Rule<'_>) -> bool {
-        let mut fields = self.own.columns.iter().filter(|field| rule.uses(&field.name));
+        if !rule.accepts_null() {
+            return false;
+        }
+        let fields: Vec<_> =
+            self.own.columns.iter().filter(|field| rule.uses(&field.name)).collect();
+
         // A check is safe only if the other version has none of its columns. Otherwise that version
         // could violate it by updating a row that this version has written.
-        let is_apart = !matches!(rule, Rule::Check(_))
-            || fields.clone().all(|field| used.column(&field.name).is_none());
-        rule.accepts_null()
-            && is_apart
-            && fields.any(|field| {
-                let has_value =
-                    field.has_default() || field.fill.is_some() || field.generated.is_some();
-                // An unfinished migration may give the column values through a trigger or a
-                // temporary default, although the field declares none.
-                let gets_value = self.table.column(&field.name).is_some_and(Column::has_default)
-                    || self.all_transitions().any(|transition| transition.writes(&field.name))
-                    || self.with_heirs(&field.name).len() > 1;
-                field.nullable && !has_value && !gets_value && used.column(&field.name).is_none()
-            })
+        if matches!(rule, Rule::Check(_))
+            && fields.iter().any(|field| used.column(&field.name).is_some())
+        {
+            return false;
+        }
+
+        fields
+            .iter()
+            .any(|field| used.column(&field.name).is_none() && self.is_null_if_omitted(field))
+    }
+
+    /// Whether the column of a field is `NULL` after an insert that omits it.
+    fn is_null_if_omitted(&self, field: &Column) -> bool {
+        let has_value = field.has_default() || field.fill.is_some() || field.generated.is_some();
+        // An unfinished migration may give the column values through a trigger or a temporary
+        // default, although the field declares none.
+        let gets_value = self.table.column(&field.name).is_some_and(Column::has_default)
+            || self.all_transitions().any(|transition| transition.writes(&field.name))
+            || self.with_heirs(&field.name).len() > 1;
+        field.nullable && !has_value && !gets_value
     }
 
     /// Returns the existing unique index that the index `new` would replace, if a running version
     /// still declares it, together with the verdict to wait for that version.
     fn replaced_unique(&self, new: &Index) -> Option<(&'a Index, Verdict)> {
-        let is_replaced = |old: &&Index| {
+        let old = self.actual.indexes.iter().find(|old| {
             old.kind == IndexKind::Unique
                 && (old.name == new.name || old.columns().eq(new.columns()))
-        };
-        let old = self.actual.indexes.iter().find(is_replaced)?;
+        })?;
+
+        // If the struct still declares the old index, the new one doesn't replace it.
         let text = Rule::Index(old).text();
-        let is_declared = Rule::all(self.own).any(|rule| rule.text() == text);
-        let needing =
-            self.having(|used| !is_declared && used.rules.iter().any(|other| text.may_be(other)));
+        if Rule::all(self.own).any(|rule| rule.text() == text) {
+            return None;
+        }
+
+        let needing = self.having(|used| used.rules.iter().any(|other| text.may_be(other)));
         Some((old, Verdict::waits(&needing)?))
     }
+}
+
+fn is_index(rule: Rule<'_>, kind: IndexKind) -> bool {
+    matches!(rule, Rule::Index(index) if index.kind == kind)
+}
+
+/// Whether a version declares `rule` under the text `text`. A foreign key must also have the same
+/// actions, unless the version's record is too old to store them.
+fn declares(used: &TableUse, rule: Rule<'_>, text: &RuleText) -> bool {
+    if !used.rules.contains(text) {
+        return false;
+    }
+    let compares_actions = matches!(rule, Rule::Foreign(_)) && used.meanings.is_some();
+    !compares_actions || used.means(text.as_str(), &of_rule(rule))
+}
+
+/// Whether `table` has an index or constraint with this text and these [options](of_rule).
+fn has_rule_with_options(table: &Table, text: &RuleText, options: &str) -> bool {
+    Rule::all(table).any(|rule| rule.text() == *text && of_rule(rule) == options)
+}
+
+/// Returns `new` if it is an index that has another full-text parser than `old`.
+fn with_new_parser<'r>(new: Rule<'r>, old: Rule<'_>) -> Option<&'r Index> {
+    match (new, old) {
+        (Rule::Index(new), Rule::Index(old)) if new.parser != old.parser => Some(new),
+        _ => None,
+    }
+}
+
+/// Whether the existing foreign key `old` changes rows in a way in which `new` wouldn't.
+fn has_unexpected_action(old: &ForeignKey, new: &ForeignKey) -> bool {
+    [(old.on_delete, new.on_delete), (old.on_update, new.on_update)]
+        .into_iter()
+        .any(|(old, new)| effect(old).is_some() && effect(old) != effect(new))
+}
+
+/// Returns the name that an index has while an old one still has its declared name.
+fn temporary_name(index: &Index) -> String {
+    format!("{:.50}_next", index.name)
 }

@@ -102,6 +102,12 @@ impl<'a> TableDiff<'a> {
             .any(|field| field.name == name || field.renamed_from.as_deref() == Some(name))
     }
 
+    /// Whether the existing table has no column for a field, under its name or its `rename_from`.
+    pub(super) fn lacks_column_for(&self, field: &Column) -> bool {
+        let mut names = field.renamed_from.iter().chain([&field.name]);
+        names.all(|name| self.actual.column(name).is_none())
+    }
+
     /// Returns the key of the struct, of its existing table or of the planned one. They differ during
     /// a rename.
     pub(super) fn key(&self, table: &Table) -> TableKey {

@@ -11,6 +11,7 @@ use crate::plan::options::{KeyKind, ReplacedKey};
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::rule::Rule;
+use crate::release::model::rule_text::RuleText;
 use crate::release::model::version::Version;
 
 /// Returns the table that lists the tenants of `own`, and its id column.
@@ -27,9 +28,16 @@ pub(crate) fn table_of_tenants<'a>(
         let parent = others.find(|table| facts.refers_to(key, table))?;
         return Some((parent, parent.column(&key.references[0])?));
     }
-    others.find_map(|table| {
-        Some((table, table.tenant().filter(|id| id.auto.is_some() && id.ty == tenant.ty)?))
-    })
+
+    for table in others {
+        if let Some(id) = table.tenant()
+            && id.auto.is_some()
+            && id.ty == tenant.ty
+        {
+            return Some((table, id));
+        }
+    }
+    None
 }
 
 /// Whether the index or constraint `new` uses exactly the columns of `old` plus the tenant column
@@ -59,8 +67,12 @@ impl TableDiff<'_> {
         if !adds_tenant(self.own, Rule::Index(old), new) {
             return false;
         }
-        let hold = self.delay(needing, None).or_else(|| self.delay(&[], Some(&tenant.name)));
-        let hold = hold.or(self.key_delay.clone());
+
+        let hold = self
+            .delay(needing, None)
+            .or_else(|| self.delay(&[], Some(&tenant.name)))
+            .or_else(|| self.key_delay.clone());
+        // With a `key_delay`, the planned table has the present key already.
         if hold.is_some() && self.key_delay.is_none() {
             self.table.primary_key = Some(old.clone());
             self.bridge.keeps_undeclared = true;
@@ -79,49 +91,81 @@ pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
     let naming = &situation.facts.naming;
     for own in &situation.facts.wanted {
         let Some(tenant) = own.tenant() else { continue };
-        let (Some(actual), Some(planned)) =
-            (situation.facts.table_of(own), naming.find(&bridge.tables, &naming.of(own)))
-        else {
-            continue;
-        };
+        let Some(actual) = situation.facts.table_of(own) else { continue };
+        let Some(planned) = naming.find(&bridge.tables, &naming.of(own)) else { continue };
+
+        // The table is being migrated to multi-tenancy until its tenant column is required.
         let is_adopting = actual.column(&tenant.name).is_none_or(|column| column.nullable);
         let declared: BTreeSet<_> =
             Rule::all(own).chain(Rule::all(planned)).map(Rule::text).collect();
-        let is_replaced = |old: &Rule<'_>| {
-            let text = old.text();
-            let has_it = |version: &Version| {
-                version
-                    .table(own)
-                    .is_some_and(|used| used.rules.iter().any(|rule| text.may_be(rule)))
-            };
-            let needs_it = |version: &&Version| {
-                has_it(version)
-                    || version.table(own).is_some_and(|used| used.column(&tenant.name).is_none())
-            };
-            (is_adopting || old.restricts() && situation.facts.records.versions.iter().any(has_it))
-                && !situation.running.iter().any(needs_it)
+
+        let mut replaced = Vec::new();
+        let mut kept = Vec::new();
+        for old in Rule::all(actual) {
+            if declared.contains(&old.text()) {
+                continue;
+            }
+            let Some(key) = identify(naming, actual, old) else { continue };
+
+            let is_replaced = may_drop(situation, own, tenant, old, is_adopting)
                 && Rule::all(planned)
-                    .any(|new| adds_tenant(own, *old, new) && succeeds(naming, own, *old, new))
-        };
-        let (replaced, kept): (Vec<_>, Vec<_>) =
-            Rule::all(actual).filter(|old| !declared.contains(&old.text())).partition(is_replaced);
+                    .any(|new| adds_tenant(own, old, new) && can_replace(naming, own, old, new));
+            if is_replaced {
+                replaced.push(key);
+            } else {
+                kept.push(key);
+            }
+        }
+
         // The migration drops every undeclared index or foreign key that has the same kind and
         // columns as an entry of `replaced_keys`; names aren't compared. So leave out an entry that
         // would also match a key that must stay.
-        let kept: Vec<_> =
-            kept.into_iter().filter_map(|rule| identify(naming, actual, rule)).collect();
-        let replaced = replaced.into_iter().filter_map(|rule| identify(naming, actual, rule));
-        bridge.replaced_keys.extend(replaced.filter(|key| !kept.contains(key)));
+        replaced.retain(|key| !kept.contains(key));
+        bridge.replaced_keys.append(&mut replaced);
     }
+}
+
+/// Whether the undeclared index or foreign key `old` may be dropped if it has a replacement.
+/// `is_adopting` means that the table of `own` is only now getting its column `tenant`.
+fn may_drop(
+    situation: &Situation<'_>,
+    own: &Table,
+    tenant: &Column,
+    old: Rule<'_>,
+    is_adopting: bool,
+) -> bool {
+    let text = old.text();
+
+    // After the adoption, only the constraints that some version has declared are dropped.
+    let versions = &situation.facts.records.versions;
+    let is_obsolete = is_adopting
+        || old.restricts() && versions.iter().any(|version| declares(version, own, &text));
+    if !is_obsolete {
+        return false;
+    }
+
+    // A version that knows no tenants gains nothing from a key that includes their column.
+    let is_needed = situation.running.iter().any(|version| {
+        let lacks_tenant =
+            version.table(own).is_some_and(|used| used.column(&tenant.name).is_none());
+        lacks_tenant || declares(version, own, &text)
+    });
+    !is_needed
+}
+
+/// Whether `version` declares the existing index or constraint `text` for the table of `own`.
+fn declares(version: &Version, own: &Table, text: &RuleText) -> bool {
+    version.table(own).is_some_and(|used| used.rules.iter().any(|rule| text.may_be(rule)))
 }
 
 /// Whether the index or foreign key `new`, which includes the tenant column, can replace `old`
 /// within each tenant.
-fn succeeds(naming: &Naming, table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
+fn can_replace(naming: &Naming, table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
     match (old, new) {
         (Rule::Foreign(old), Rule::Foreign(new)) => {
             naming.key(&old.parent) == naming.key(&new.parent)
         }
+        // The kinds are ordered by strictness: primary key, unique index, plain index.
         (Rule::Index(old), Rule::Index(new)) if old.kind == IndexKind::Unique => {
             new.kind <= old.kind
         }
@@ -132,16 +176,17 @@ fn succeeds(naming: &Naming, table: &Table, old: Rule<'_>, new: Rule<'_>) -> boo
                 // the old foreign key. Some databases create one with the key's name, `fk_…`.
                 _ => old.name.starts_with("fk_"),
             };
-            is_successor
-                && !table
-                    .foreign_keys
-                    .iter()
-                    .any(|key| old.columns().next() == Some(&key.columns[0]))
+            // The index stays if it can serve a foreign key that the struct still has.
+            let serves_foreign_key =
+                table.foreign_keys.iter().any(|key| old.columns().next() == Some(&key.columns[0]));
+            is_successor && !serves_foreign_key
         }
         _ => false,
     }
 }
 
+/// Describes an index or a foreign key for the planner. Returns `None` for the primary key and for
+/// other constraints.
 fn identify(naming: &Naming, table: &Table, rule: Rule<'_>) -> Option<ReplacedKey> {
     let kind = match rule {
         Rule::Index(index) if index.kind != IndexKind::Primary => {

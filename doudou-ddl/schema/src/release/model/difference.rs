@@ -94,8 +94,13 @@ impl Verdict {
     /// Returns the verdict that postpones a change until `versions` are gone, or `None` if the list
     /// is empty.
     pub(crate) fn waits(versions: &[&Version]) -> Option<Self> {
+        if versions.is_empty() {
+            return None;
+        }
+
+        // One version without a deadline leaves the whole wait without one.
         let times: Option<Vec<_>> = versions.iter().map(|version| version.needed_for).collect();
-        (!versions.is_empty()).then(|| Self::Waits {
+        Some(Self::Waits {
             versions: versions.iter().map(|version| version.label()).collect(),
             ids: ids(versions),
             time: times.and_then(|times| times.into_iter().max()),
@@ -105,8 +110,10 @@ impl Verdict {
     /// Returns a refusal that names `versions`, or `Now` if the list is empty. Its message is the
     /// versions' labels followed by `predicate`.
     pub(crate) fn unless_used(versions: &[&Version], predicate: &str) -> Self {
-        sentence(versions, predicate)
-            .map_or(Self::Now, |text| Self::Refused(Refusal { text, ids: ids(versions) }))
+        match sentence(versions, predicate) {
+            Some(text) => Self::Refused(Refusal { text, ids: ids(versions) }),
+            None => Self::Now,
+        }
     }
 
     /// Returns a refusal that doesn't depend on which versions are running.
@@ -135,8 +142,11 @@ fn ids(versions: &[&Version]) -> Vec<String> {
 
 /// Returns the labels of `versions` followed by `predicate`, or `None` if the list is empty.
 pub(crate) fn sentence(versions: &[&Version], predicate: &str) -> Option<String> {
+    if versions.is_empty() {
+        return None;
+    }
     let labels: Vec<_> = versions.iter().map(|version| version.label()).collect();
-    (!labels.is_empty()).then(|| format!("{} {predicate}", labels.join(" and ")))
+    Some(format!("{} {predicate}", labels.join(" and ")))
 }
 
 impl Difference {
@@ -174,7 +184,10 @@ impl fmt::Display for Verdict {
             Self::Next => f.write_str("follows when the rows have their values"),
             Self::Waits { versions, time, .. } => {
                 write!(f, "waits for {}", versions.join(" and "))?;
-                time.iter().try_for_each(|time| write!(f, ", at least {}", rough(*time)))
+                if let Some(time) = time {
+                    write!(f, ", at least {}", rough(*time))?;
+                }
+                Ok(())
             }
             Self::Left(reason) => f.write_str(reason),
             Self::Refused(refusal) => refusal.fmt(f),
@@ -188,6 +201,9 @@ impl fmt::Display for Difference {
         if self.verdict != Verdict::Now {
             write!(f, ": {}", self.verdict)?;
         }
-        self.caution.iter().try_for_each(|caution| write!(f, "; {caution}"))
+        if let Some(caution) = &self.caution {
+            write!(f, "; {caution}")?;
+        }
+        Ok(())
     }
 }

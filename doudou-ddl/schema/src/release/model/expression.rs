@@ -26,7 +26,7 @@ fn in_any_reading(sql: &str, test: impl Fn(&[Token<'_>]) -> bool) -> bool {
 
 /// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
 pub(crate) fn mentions(sql: &str, name: &str) -> bool {
-    // The text of a rule has such a name without quotes.
+    // A name with unusual characters is no single token in the text of a rule, which has no quotes.
     if name.contains(|letter: char| !letter.is_alphanumeric() && letter != '_') {
         return sql.contains(name);
     }
@@ -37,9 +37,11 @@ pub(crate) fn mentions(sql: &str, name: &str) -> bool {
 
 /// Whether SQL has an operator of several characters, such as `::`.
 pub(crate) fn has_operator(sql: &str, operator: &str) -> bool {
-    let is_it =
-        |token: &Token<'_>| token.kind == Kind::Symbol && sql[token.start..].starts_with(operator);
-    in_any_reading(sql, |tokens| tokens.iter().any(is_it))
+    in_any_reading(sql, |tokens| {
+        tokens
+            .iter()
+            .any(|token| token.kind == Kind::Symbol && sql[token.start..].starts_with(operator))
+    })
 }
 
 /// Whether SQL begins with a call of `function`.
@@ -65,7 +67,7 @@ pub(crate) fn is_constant(sql: &str, table: &Table) -> bool {
         && !table.columns.iter().any(|column| mentions(sql, &column.name))
 }
 
-/// Returns the length of the name at the start, which may be qualified as in `a.b.c`.
+/// Returns the number of tokens in the name at the start, which may be qualified as in `a.b.c`.
 pub(super) fn path_length(tokens: &[Token<'_>]) -> usize {
     1 + 2 * tokens[1..].chunks_exact(2).take_while(|pair| pair[0].is(".")).count()
 }
@@ -78,50 +80,82 @@ pub(crate) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
     }
     let tokens = tokens(sql, Syntax::COMMON);
     let mut kept = String::new();
-    let mut end = 0;
+    // The text before this byte offset has been either kept or removed.
+    let mut done = 0;
     let mut rest = &tokens[..];
     while !rest.is_empty() {
-        let path;
-        (path, rest) = rest.split_at(path_length(rest));
-        if let [.., qualifier, _, column] = path
-            && qualifier.name().is_some_and(|name| !own.iter().any(|own| same_name(own, &name)))
+        let (path, after) = rest.split_at(path_length(rest));
+        rest = after;
+
+        if let [.., qualifier, _dot, column] = path
+            && let Some(table) = qualifier.name()
+            && !own.iter().any(|own| same_name(own, &table))
         {
-            kept += &sql[end..path[0].start];
-            end = column.range().end;
+            kept += &sql[done..path[0].start];
+            done = column.range().end;
         }
     }
-    kept + &sql[end..]
+    kept + &sql[done..]
 }
 
 /// Whether a statement inserts whole rows of `table` into another table, as `INSERT … SELECT *`
 /// does. Strings count too, because they may run as dynamic SQL.
 pub(crate) fn copies_rows(code: &str, table: &str) -> bool {
-    let copies = |statement: &[Token<'_>]| {
-        let into = statement.iter().position(|token| token.is("INTO")).unwrap_or(statement.len());
-        // The rows that `EXISTS` tests are not inserted.
-        let gives_rows = |at: &usize| {
-            statement[*at].is("SELECT") && !is_at(statement, at.saturating_sub(2), "EXISTS")
-        };
-        let mut queries = (into..statement.len()).filter(gives_rows);
-        queries.any(|at| takes_all_of(&statement[at..], table) == Some(true))
-    };
-    [code, &code.replace(['\'', '$'], " ")]
-        .iter()
-        .any(|code| in_any_reading(code, |tokens| tokens.split(|token| token.is(";")).any(copies)))
+    // Without its quotes, the content of a string is read as code.
+    let unquoted = code.replace(['\'', '$'], " ");
+    [code, unquoted.as_str()].into_iter().any(|sql| {
+        in_any_reading(sql, |tokens| {
+            let mut statements = tokens.split(|token| token.is(";"));
+            statements.any(|statement| inserts_all_of(statement, table))
+        })
+    })
+}
+
+/// Whether a query after the `INTO` of a statement selects `*` from `table`.
+fn inserts_all_of(statement: &[Token<'_>], table: &str) -> bool {
+    let Some(into) = statement.iter().position(|token| token.is("INTO")) else { return false };
+    (into..statement.len()).any(|at| {
+        // The rows that `EXISTS (SELECT …)` tests are not inserted.
+        statement[at].is("SELECT")
+            && !is_at(statement, at.saturating_sub(2), "EXISTS")
+            && selects_all_of(&statement[at..], table)
+    })
 }
 
 /// Whether the query at the start selects `*` from `table`.
-fn takes_all_of(query: &[Token<'_>], table: &str) -> Option<bool> {
-    let mut depth = 0;
-    let outer = query.iter().map_while(|token| {
-        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-        (depth >= 0).then_some((depth == 0).then_some(*token))
-    });
-    let outer: Vec<_> = outer.flatten().collect();
-    let from = outer.iter().position(|token| token.is("FROM"))?;
-    let source = outer.get(from + 1..).filter(|source| !source.is_empty())?;
+fn selects_all_of(query: &[Token<'_>], table: &str) -> bool {
+    let outer = outer_tokens(query);
+    let Some(from) = outer.iter().position(|token| token.is("FROM")) else { return false };
+    let source = &outer[from + 1..];
+    if source.is_empty() {
+        return false;
+    }
+
+    // A `*` that doesn't end an item of the list is a multiplication.
     let has_star = (0..from).any(|at| outer[at].is("*") && is_at(&outer, at + 1, ", FROM"));
-    Some(has_star && same_name(&source[path_length(source) - 1].name()?, table))
+    let source_name = source[path_length(source) - 1].name();
+    has_star && source_name.is_some_and(|name| same_name(&name, table))
+}
+
+/// Returns the tokens of the query at the start, without those in parentheses. Of each pair of
+/// parentheses, the closing one stays. An unmatched one ends the query.
+fn outer_tokens<'a>(query: &[Token<'a>]) -> Vec<Token<'a>> {
+    let mut outer = Vec::new();
+    let mut depth = 0;
+    for token in query {
+        if token.is("(") {
+            depth += 1;
+        } else if token.is(")") {
+            if depth == 0 {
+                break;
+            }
+            depth -= 1;
+        }
+        if depth == 0 {
+            outer.push(*token);
+        }
+    }
+    outer
 }
 
 #[cfg(test)]

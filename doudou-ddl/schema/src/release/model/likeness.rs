@@ -6,7 +6,7 @@ use crate::declared::{Column, Table, Type};
 use crate::plan::{Change, Object, Sign};
 use crate::storage::Storage as _;
 
-/// The resemblance of a new field to a column that has none, closest first.
+/// The resemblance of a new field to an existing column without a field, closest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Likeness {
     /// The type and the nullability are equal.
@@ -22,27 +22,34 @@ impl Likeness {
         (actual, old): (&Table, &Column),
         (own, new): (&Table, &Column),
     ) -> Option<Self> {
-        let was = kind.capacity(actual, old);
-        let is = kind.capacity(own, new);
-        let is_wider = match (&was, &is) {
-            _ if (old.ty == Type::Bool) != (new.ty == Type::Bool) => false,
-            (Capacity::Integer(_, greatest), Capacity::Integer(_, max)) => greatest <= max,
+        // A computed field gets its values from its expression, and needs none of an old column.
+        if new.generated.is_some() || new.fill.is_some() {
+            return None;
+        }
+
+        let old_holds = kind.capacity(actual, old);
+        let new_holds = kind.capacity(own, new);
+        if old_holds == new_holds && old.nullable == new.nullable {
+            return Some(Self::Same);
+        }
+
+        // A database may store a flag as an integer, but a number is no wider flag.
+        if (old.ty == Type::Bool) != (new.ty == Type::Bool) {
+            return None;
+        }
+        let is_wider = match (&old_holds, &new_holds) {
+            (Capacity::Integer(_, old_max), Capacity::Integer(_, new_max)) => old_max <= new_max,
             (Capacity::Integer(..), _) => {
                 matches!(new.ty, Type::Float | Type::Double | Type::Decimal | Type::BigDecimal)
             }
-            _ => is.holds(&was),
+            _ => new_holds.holds(&old_holds),
         };
-        if new.generated.is_some() || new.fill.is_some() {
-            None
-        } else if was == is && old.nullable == new.nullable {
-            Some(Self::Same)
-        } else {
-            is_wider.then_some(Self::Similar)
-        }
+        if is_wider { Some(Self::Similar) } else { None }
     }
 }
 
-/// The ways in which the new fields of one struct could be columns that have no field.
+/// The possible renames in one table: each pair of a column without a field and a new field that
+/// resembles it.
 pub(crate) struct Renames<'a>(Vec<Pair<'a>>);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,26 +59,30 @@ struct Pair<'a> {
     likeness: Likeness,
 }
 
-/// The sign that a column was renamed.
+/// The evidence that a new field is a renamed column.
 pub(crate) struct Suspicion<'a> {
     pub(crate) likeness: Likeness,
-    /// Its other name, if each of the two is the only closest match of the other.
+    /// The name of that column, if it and the field are each the only closest match of the other.
     pub(crate) partner: Option<&'a str>,
 }
 
 impl<'a> Renames<'a> {
+    /// Pairs the columns `old` of the table `actual` with the fields `new` of the struct `own`.
     pub(crate) fn new(
         kind: Kind,
         [actual, own]: [&Table; 2],
         old: &[&'a Column],
         new: &[&'a Column],
     ) -> Self {
-        let pairs = old.iter().flat_map(|old| new.iter().map(move |new| (*old, *new)));
-        let pairs = pairs.filter_map(|(old, new)| {
-            let likeness = Likeness::of(kind, (actual, old), (own, new))?;
-            Some(Pair { old: &old.name, new: &new.name, likeness })
-        });
-        Self(pairs.collect())
+        let mut pairs = Vec::new();
+        for &column in old {
+            for &field in new {
+                if let Some(likeness) = Likeness::of(kind, (actual, column), (own, field)) {
+                    pairs.push(Pair { old: &column.name, new: &field.name, likeness });
+                }
+            }
+        }
+        Self(pairs)
     }
 
     /// Pairs the columns that `changes` drop from `actual` with those that they add.
@@ -89,7 +100,8 @@ impl<'a> Renames<'a> {
                 Sign::Change => continue,
             };
             if let Object::Column(name) = change.object()
-                && let Some(column) = table.column(name).filter(|column| !list.contains(column))
+                && let Some(column) = table.column(name)
+                && !list.contains(&column)
             {
                 list.push(column);
             }
@@ -97,35 +109,35 @@ impl<'a> Renames<'a> {
         Self::new(kind, [actual, planned], &old, &new)
     }
 
-    fn closest(&self, is_its: impl Fn(&Pair<'_>) -> bool) -> Vec<Pair<'a>> {
-        let mut pairs: Vec<_> = self.0.iter().copied().filter(is_its).collect();
+    /// Returns the pairs with the closest likeness among those that satisfy `test`.
+    fn closest(&self, test: impl Fn(&Pair<'_>) -> bool) -> Vec<Pair<'a>> {
+        let mut pairs: Vec<_> = self.0.iter().copied().filter(test).collect();
         let best = pairs.iter().map(|pair| pair.likeness).min();
         pairs.retain(|pair| Some(pair.likeness) == best);
         pairs
     }
 
-    fn suspect(
-        &self,
-        is_its: impl Fn(&Pair<'_>) -> bool,
-        other: fn(Pair<'a>) -> &'a str,
-    ) -> Option<Suspicion<'a>> {
-        let pair = *self.closest(is_its).first()?;
-        let is_unique = self.closest(|other| other.old == pair.old) == [pair]
-            && self.closest(|other| other.new == pair.new) == [pair];
-        Some(Suspicion { likeness: pair.likeness, partner: is_unique.then(|| other(pair)) })
+    /// Whether the column and the field of `pair` are each the only closest match of the other.
+    fn is_unambiguous(&self, pair: Pair<'a>) -> bool {
+        self.closest(|other| other.old == pair.old) == [pair]
+            && self.closest(|other| other.new == pair.new) == [pair]
     }
 
-    /// Returns the sign that a new field is an existing column.
+    /// Returns the evidence that a new field is an existing column, if there is any.
     pub(crate) fn of_new(&self, field: &str) -> Option<Suspicion<'a>> {
-        self.suspect(|pair| pair.new == field, |pair| pair.old)
+        let pair = *self.closest(|pair| pair.new == field).first()?;
+        let partner = if self.is_unambiguous(pair) { Some(pair.old) } else { None };
+        Some(Suspicion { likeness: pair.likeness, partner })
     }
 
     /// Returns the advice for a dropped column, if it may be a new field.
     pub(crate) fn drop_advice(&self, old: &str) -> Option<String> {
+        let pair = *self.closest(|pair| pair.old == old).first()?;
         let attribute = format!("`#[dd(rename_from = \"{old}\")]`");
-        Some(match self.suspect(|pair| pair.old == old, |pair| pair.new)?.partner {
-            Some(new) => format!("if it is now `{new}`, write {attribute} to keep the values"),
-            None => format!("if it was renamed, write {attribute} on its field to keep the values"),
-        })
+        if self.is_unambiguous(pair) {
+            Some(format!("if it is now `{}`, write {attribute} to keep the values", pair.new))
+        } else {
+            Some(format!("if it was renamed, write {attribute} on its field to keep the values"))
+        }
     }
 }

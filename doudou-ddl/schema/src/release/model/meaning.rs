@@ -104,6 +104,7 @@ pub(crate) fn copy_options(column: &mut Column, other: &Column) {
         extra,
         ..
     } = other.clone();
+    // Only the kind of a counter is an option. The column neither gains nor loses its counter.
     let auto = column.auto.map(|own| auto.unwrap_or(own));
     *column = Column {
         on_update,
@@ -206,6 +207,7 @@ pub(crate) fn of_rule(rule: Rule<'_>) -> String {
             invisible,
         }) => {
             let parts = parts.iter().map(of_index_part).collect::<Vec<_>>().join(";");
+            // Usual parts are empty, so an index that has no others gets the empty text.
             let parts = quoted(parts.trim_end_matches(';'));
             let method = optional_text(method.as_deref());
             let parser = optional_text(parser.as_deref());

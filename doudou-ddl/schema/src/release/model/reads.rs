@@ -1,5 +1,5 @@
-//! Finds the tables and columns that a `fill` may read, from the tokens of its SQL. In doubt, it
-//! reads them.
+//! Finds the tables and columns that a `fill` may read, from the tokens of its SQL. If the tokens
+//! leave that open, a table or column counts as read.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::declared::Table;
 use crate::declared::names::same_name;
 use crate::lexer::{self, Syntax, Token, is_at};
 
-/// The reads of one expression.
+/// The tables and columns that one expression may read.
 #[derive(Debug, Clone)]
 pub(crate) struct Reads {
     /// The names of the backfilled table, before and after a rename.
@@ -40,9 +40,10 @@ struct Name {
 }
 
 impl Reads {
+    /// Analyses `sql`. `owner` has the names of the backfilled table, before and after a rename.
     /// `code` has the names of the database's views and stored routines, in lower case.
     pub(crate) fn new(sql: &str, owner: [&str; 2], code: &BTreeSet<String>) -> Self {
-        let mut names = Vec::new();
+        let mut names: Vec<Name> = Vec::new();
         let mut has_star = false;
         // The databases disagree on where a string with a backslash ends, so each reading counts.
         for syntax in [Syntax::COMMON, Syntax::BACKTICKS] {
@@ -50,11 +51,12 @@ impl Reads {
             has_star |= (0..tokens.len()).any(|at| takes_all_columns(&tokens, at));
             names.extend(read_names(&tokens));
         }
+
         let has_subquery = mentions(sql, "select") || mentions(sql, "table");
-        let is_code = |name: &Name| {
-            (name.is_call || name.may_be_table && has_subquery) && code.contains(&name.name)
-        };
-        let is_unknown = names.iter().any(is_code);
+        let is_unknown = names.iter().any(|name| {
+            let may_be_view = name.may_be_table && has_subquery;
+            (name.is_call || may_be_view) && code.contains(&name.name)
+        });
         Self { owner: owner.map(str::to_owned), names, has_subquery, has_star, is_unknown }
     }
 
@@ -63,6 +65,7 @@ impl Reads {
         self.is_unknown || self.has_star
     }
 
+    /// Whether `table` is a name of the backfilled table.
     pub(crate) fn is_owner(&self, table: &str) -> bool {
         self.owner.iter().any(|owner| same_name(owner, table))
     }
@@ -88,7 +91,8 @@ impl Reads {
         found.any(|name| match &name.qualifier {
             Some(qualifier) if self.is_owner(qualifier) => is_owner,
             Some(qualifier) => is_source && !self.means_other_table(qualifier, table),
-            None => is_source && name.is_inner || is_owner,
+            // An unqualified name may belong to the backfilled row, even within a subquery.
+            None => is_owner || is_source && name.is_inner,
         })
     }
 
@@ -102,6 +106,7 @@ impl Reads {
 
     /// Whether it may read rows of the existing table `actual`.
     pub(crate) fn may_read_table(&self, actual: &Table) -> bool {
+        // A query on a parent table reads the rows of its partitions and its child tables too.
         let parents =
             actual.inherits.iter().chain(actual.partition_of.iter().map(|(name, _)| name));
         let mut names = parents.map(|parent| &parent.name).chain([&actual.name]);
@@ -111,38 +116,62 @@ impl Reads {
     /// Whether it may read a column of the existing table `actual`, whose struct has the name `own`.
     pub(crate) fn may_read_column(&self, actual: &Table, own: &str, column: &str) -> bool {
         let table = [&*actual.name, own];
-        let computes = |name: &String| {
-            let generated = actual.column(name).and_then(|column| column.generated.as_ref());
-            name != column
-                && generated.is_some_and(|generated| mentions(&generated.expression, column))
-                && self.may_read_column(actual, own, name)
-        };
-        self.is_unknown
+        if self.is_unknown
             || self.names_column(table, column)
             || table.iter().any(|name| self.takes_whole_rows(actual, name))
-            || actual.columns.iter().any(|other| computes(&other.name))
+        {
+            return true;
+        }
+
+        // It also reads the inputs of each generated column that it reads.
+        actual.columns.iter().any(|other| {
+            let Some(generated) = &other.generated else { return false };
+            other.name != column
+                && mentions(&generated.expression, column)
+                && self.may_read_column(actual, own, &other.name)
+        })
     }
 
+    /// Whether it may read all columns of `actual` under the name `table`: by `*`, or by using a
+    /// row as a value.
     fn takes_whole_rows(&self, actual: &Table, table: &str) -> bool {
         let is_source = self.sources(table).next().is_some();
-        let is_its_row = |name: &Name| {
+        if is_source && self.has_star {
+            return true;
+        }
+        if !is_source && !self.is_owner(table) {
+            return false;
+        }
+
+        // A name means the row if it is the table's name or alias, and no column has it.
+        self.names.iter().any(|name| {
             let mut aliases = self.sources(table).filter_map(|source| source.alias.as_ref());
             name.may_be_row
                 && actual.column(&name.name).is_none()
                 && (same_name(&name.name, table) || aliases.any(|alias| *alias == name.name))
-        };
-        is_source && self.has_star
-            || (is_source || self.is_owner(table)) && self.names.iter().any(is_its_row)
+        })
     }
 }
 
+/// Whether the token at `at` makes a subquery read columns without naming them.
 fn takes_all_columns(tokens: &[Token<'_>], at: usize) -> bool {
-    let follows = |distance, list| at >= distance && is_at(tokens, at - distance, list);
-    // The columns that `EXISTS` selects aren't read.
-    tokens[at].is("NATURAL TABLE")
-        || tokens[at].is("*") && follows(1, "SELECT DISTINCT ALL , .") && !follows(3, "EXISTS")
+    if tokens[at].is("NATURAL TABLE") {
+        return true;
+    }
+
+    // Elsewhere, `*` is a multiplication or part of `count(*)`.
+    let is_selected_star =
+        tokens[at].is("*") && is_before(tokens, at, 1, "SELECT DISTINCT ALL , .");
+    // The columns of `EXISTS (SELECT *` aren't read.
+    is_selected_star && !is_before(tokens, at, 3, "EXISTS")
 }
 
+/// Whether the token that stands `distance` places before `at` is one of those in `list`.
+fn is_before(tokens: &[Token<'_>], at: usize, distance: usize, list: &str) -> bool {
+    at >= distance && is_at(tokens, at - distance, list)
+}
+
+/// Returns all names among the tokens. A qualified name, such as `a.b`, counts as one.
 fn read_names(tokens: &[Token<'_>]) -> Vec<Name> {
     let mut names = Vec::new();
     let mut start = 0;
@@ -154,27 +183,43 @@ fn read_names(tokens: &[Token<'_>]) -> Vec<Name> {
             levels.push(false);
         } else if token.is(")") && levels.len() > 1 {
             levels.pop();
-        } else if let Some(level) = levels.last_mut().filter(|_| token.is("SELECT TABLE")) {
+        } else if token.is("SELECT TABLE")
+            && let Some(level) = levels.last_mut()
+        {
             *level = true;
         }
+
         let end = start + path_length(&tokens[start..]);
-        let follows = |list| start > 0 && is_at(tokens, start - 1, list);
-        let qualifier = (end - start > 1).then(|| tokens[end - 3].name()).flatten();
-        let alias = tokens.get(if is_at(tokens, end, "AS") { end + 1 } else { end });
-        names.extend(tokens[end - 1].name().map(|name| Name {
-            name,
-            alias: alias.and_then(Token::name),
-            is_inner: levels.contains(&true),
-            is_table: follows("FROM JOIN"),
-            may_be_table: follows("FROM JOIN STRAIGHT_JOIN TABLE ONLY , ("),
-            may_be_row: qualifier.is_none()
-                && (follows("( ,") && is_at(tokens, end, ") ,") || is_at(tokens, end, ":")),
-            is_call: is_at(tokens, end, "("),
-            qualifier,
-        }));
+        if let Some(name) = read_name(tokens, start, end, &levels) {
+            names.push(name);
+        }
         start = end;
     }
     names
+}
+
+/// Describes the possibly qualified name in `tokens[start..end]`, or returns `None` if it is no name.
+/// `levels` tells for each enclosing level of parentheses whether it is a subquery.
+fn read_name(tokens: &[Token<'_>], start: usize, end: usize, levels: &[bool]) -> Option<Name> {
+    let name = tokens[end - 1].name()?;
+    // A qualified name ends with the three tokens `qualifier`, `.` and `name`.
+    let qualifier = if end - start > 1 { tokens[end - 3].name() } else { None };
+    let alias_position = if is_at(tokens, end, "AS") { end + 1 } else { end };
+
+    // A row can be a whole argument, as in `to_json(book)`, or be cast, as in `book::text`.
+    let is_argument = is_before(tokens, start, 1, "( ,") && is_at(tokens, end, ") ,");
+    let is_cast = is_at(tokens, end, ":");
+
+    Some(Name {
+        name,
+        alias: tokens.get(alias_position).and_then(Token::name),
+        is_inner: levels.contains(&true),
+        is_table: is_before(tokens, start, 1, "FROM JOIN"),
+        may_be_table: is_before(tokens, start, 1, "FROM JOIN STRAIGHT_JOIN TABLE ONLY , ("),
+        may_be_row: qualifier.is_none() && (is_argument || is_cast),
+        is_call: is_at(tokens, end, "("),
+        qualifier,
+    })
 }
 
 #[cfg(test)]

@@ -22,20 +22,22 @@ pub(crate) enum Removal<'a> {
 
 impl<'a> Removal<'a> {
     pub(crate) fn of(change: &'a Change) -> Option<Self> {
-        let name = change.object().kind_and_name().1;
-        let whole = Self::of_object(change.object());
+        let (_, name) = change.object().kind_and_name();
+        let object = Self::of_object(change.object());
         match &change.edit {
-            Edit::Drop(_) => whole.filter(|whole| !matches!(whole, Self::Partitions)),
-            Edit::Index { from, .. } => from.as_ref().and(whole),
+            Edit::Drop(_) => object.filter(|object| !matches!(object, Self::Partitions)),
+            Edit::Index { from: Some(_), .. } => object,
             Edit::Set { .. } => {
-                whole.filter(|whole| matches!(whole, Self::Partitions | Self::PrimaryKey))
+                object.filter(|object| matches!(object, Self::Partitions | Self::PrimaryKey))
             }
-            Edit::Check { from, .. } => from.as_ref().and(name).map(Self::ColumnCheck),
+            Edit::Check { from: Some(_), .. } => name.map(Self::ColumnCheck),
             Edit::Collation { .. } | Edit::Type { changes_collation: true, .. } => {
                 name.map(Self::Collation)
             }
             Edit::Constraints { dropped } => Some(Self::Constraints(dropped)),
             Edit::Add(_)
+            | Edit::Index { from: None, .. }
+            | Edit::Check { from: None, .. }
             | Edit::Rename { .. }
             | Edit::Move { .. }
             | Edit::Type { .. }

@@ -66,6 +66,8 @@ impl<'a> Rule<'a> {
             }
             Self::Foreign(key) => !key.match_full,
             Self::Check(check) => {
+                // A check accepts a row if its result is `NULL`. These words can turn a `NULL`
+                // operand into `false`.
                 let words = ["null", "coalesce", "ifnull", "and", "case"];
                 !words.iter().any(|word| mentions(&check.expression, word))
             }
@@ -76,11 +78,12 @@ impl<'a> Rule<'a> {
     pub(crate) fn uses(self, column: &str) -> bool {
         match self {
             Self::Index(index) => {
-                let mut parts = index.parts.iter().map(|part| &part.key);
-                parts.any(|key| match key {
+                let is_in_key = index.parts.iter().any(|part| match &part.key {
                     IndexKey::Column(name) => name == column,
                     IndexKey::Expression(sql) => mentions(sql, column),
-                }) || index.condition.iter().any(|sql| mentions(sql, column))
+                });
+                is_in_key
+                    || index.condition.as_ref().is_some_and(|sql| mentions(sql, column))
                     || index.include.iter().any(|name| name == column)
             }
             Self::Foreign(key) => key.columns.iter().any(|name| name == column),
@@ -137,5 +140,9 @@ impl<'a> Rule<'a> {
 pub(crate) fn remove_column(table: &mut Table, column: &str) {
     table.columns.retain(|other| other.name != column);
     let before = table.clone();
-    Rule::all(&before).filter(|rule| rule.uses(column)).for_each(|rule| rule.remove_from(table));
+    for rule in Rule::all(&before) {
+        if rule.uses(column) {
+            rule.remove_from(table);
+        }
+    }
 }

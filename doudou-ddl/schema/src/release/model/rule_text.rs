@@ -43,7 +43,8 @@ impl RuleKind {
     }
 }
 
-/// The stored text with its parts. These follow from the text, so the order is that of the texts.
+/// The stored text with its parts. The parts are parsed from the text, so only the text decides
+/// comparisons.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub(crate) struct RuleText {
@@ -58,13 +59,17 @@ pub(crate) struct RuleText {
 impl From<String> for RuleText {
     fn from(text: String) -> Self {
         let (words, rest) = text.split_once(" (").unwrap_or(("", &text));
-        let kind = KINDS.iter().find(|(_, own)| *own == words);
-        let kind = kind.map_or(RuleKind::Unknown, |(kind, _)| *kind);
-        let (body, tail) =
-            match kind.joint().and_then(|word| rest.split_once(&format!(") {word} "))) {
-                Some((body, tail)) => (body, Some(tail.to_owned())),
-                None => (rest.strip_suffix(')').unwrap_or(rest), None),
-            };
+        let known = KINDS.iter().find(|(_, kind_words)| *kind_words == words);
+        let kind = known.map_or(RuleKind::Unknown, |(kind, _)| *kind);
+
+        // The rest is `body) joint tail`, or only `body)`.
+        let (body, tail) = if let Some(joint) = kind.joint()
+            && let Some((body, tail)) = rest.split_once(&format!(") {joint} "))
+        {
+            (body, Some(tail.to_owned()))
+        } else {
+            (rest.strip_suffix(')').unwrap_or(rest), None)
+        };
         Self { kind, body: body.to_owned(), tail, text }
     }
 }
@@ -84,21 +89,25 @@ impl fmt::Display for RuleText {
 impl RuleText {
     pub(crate) fn new(kind: RuleKind, body: &str, tail: Option<&str>) -> Self {
         let words = KINDS.iter().find(|(own, _)| *own == kind).map_or("", |(_, words)| words);
-        let tail = kind.joint().zip(tail).map(|(word, tail)| format!(" {word} {tail}"));
-        format!("{words} ({body}){}", tail.unwrap_or_default()).into()
+        let text = match (kind.joint(), tail) {
+            (Some(joint), Some(tail)) => format!("{words} ({body}) {joint} {tail}"),
+            _ => format!("{words} ({body})"),
+        };
+        Self::from(text)
     }
 
     pub(crate) fn as_str(&self) -> &str {
         &self.text
     }
 
+    /// Returns the condition of a partial index.
     fn condition(&self) -> Option<&str> {
-        self.tail.as_deref().filter(|_| self.kind != RuleKind::Foreign)
+        if self.kind == RuleKind::Foreign { None } else { self.tail.as_deref() }
     }
 
     /// Returns the table that a foreign key refers to.
     pub(crate) fn parent(&self) -> Option<&str> {
-        self.tail.as_deref().filter(|_| self.kind == RuleKind::Foreign)
+        if self.kind == RuleKind::Foreign { self.tail.as_deref() } else { None }
     }
 
     /// Returns the text of this foreign key with another name for its parent.
@@ -134,9 +143,10 @@ impl RuleText {
     /// Whether an existing rule may be a recorded one. The conditions of partial indexes aren't
     /// compared, because the server reformats them.
     pub(crate) fn may_be(&self, recorded: &Self) -> bool {
-        match self.condition().and(recorded.condition()) {
-            Some(_) => (self.kind, &self.body) == (recorded.kind, &recorded.body),
-            None => self == recorded,
+        if self.condition().is_some() && recorded.condition().is_some() {
+            self.kind == recorded.kind && self.body == recorded.body
+        } else {
+            self == recorded
         }
     }
 
@@ -144,7 +154,8 @@ impl RuleText {
     pub(crate) fn has_columns_of(&self, key: &Self) -> bool {
         matches!(self.kind, RuleKind::Foreign | RuleKind::Index(IndexKind::Plain))
             && self.condition().is_none()
-            && (key.kind, &key.body) == (RuleKind::Foreign, &self.body)
+            && key.kind == RuleKind::Foreign
+            && key.body == self.body
     }
 
     /// Returns the text without the quotes, parentheses, spaces and casts that a server adds.

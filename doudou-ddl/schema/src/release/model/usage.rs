@@ -82,41 +82,57 @@ impl Inserts {
     }
 }
 
+impl ColumnUse {
+    fn of(kind: Kind, table: &Table, column: &Column) -> Self {
+        let holds = kind.capacity(table, column);
+        Self {
+            name: column.name.clone(),
+            renamed_from: column.renamed_from.clone(),
+            reads_zero: zero(column, &holds).is_some(),
+            holds,
+            inserts: Inserts::of(column),
+            is_nullable: column.nullable,
+        }
+    }
+}
+
+/// Returns the hash for [`TableUse::details`]. It is part of a version's id, so its inputs and their
+/// order must never change.
+fn hash_details(table: &Table) -> u32 {
+    let mut texts: Vec<&str> = Vec::new();
+    for column in &table.columns {
+        let generated = column.generated.as_ref().map(|generated| generated.expression.as_str());
+        let default = match &column.default {
+            Some(DefaultValue::Sql(text) | DefaultValue::Number(text)) => text.as_str(),
+            Some(DefaultValue::Bool(true)) => "true",
+            Some(DefaultValue::Bool(false)) | None => "",
+        };
+        texts.extend([
+            generated.unwrap_or_default(),
+            column.fill.as_deref().unwrap_or_default(),
+            column.on_update.as_deref().unwrap_or_default(),
+            column.collation.as_deref().unwrap_or_default(),
+            default,
+            column.comment.as_str(),
+        ]);
+    }
+    texts.push(&table.comment);
+    crate::declared::names::hash(texts)
+}
+
 impl TableUse {
     pub(crate) fn of(kind: Kind, table: &Table) -> Self {
-        let column = |column: &Column| {
-            let holds = kind.capacity(table, column);
-            ColumnUse {
-                name: column.name.clone(),
-                renamed_from: column.renamed_from.clone(),
-                reads_zero: zero(column, &holds).is_some(),
-                holds,
-                inserts: Inserts::of(column),
-                is_nullable: column.nullable,
-            }
-        };
-        let details = table.columns.iter().flat_map(|column| {
-            let default = match &column.default {
-                Some(DefaultValue::Sql(text) | DefaultValue::Number(text)) => text,
-                Some(DefaultValue::Bool(true)) => "true",
-                Some(DefaultValue::Bool(false)) | None => "",
-            };
-            let generated = column.generated.as_ref().map(|generated| &*generated.expression);
-            let texts = [
-                generated,
-                column.fill.as_deref(),
-                column.on_update.as_deref(),
-                column.collation.as_deref(),
-            ];
-            texts.map(Option::unwrap_or_default).into_iter().chain([default, &column.comment])
-        });
         Self {
             name: table.full_name().to_string(),
             renamed_from: former_name(table).map(|name| name.to_string()),
             earlier_names: former_names(table).skip(1).collect(),
-            columns: table.columns.iter().map(column).collect(),
+            columns: table
+                .columns
+                .iter()
+                .map(|column| ColumnUse::of(kind, table, column))
+                .collect(),
             rules: Rule::all(table).map(Rule::text).collect(),
-            details: crate::declared::names::hash(details.chain([&*table.comment])),
+            details: hash_details(table),
             meanings: Some(meaning::all(table)),
             unsettled: None,
             fills: table
@@ -170,11 +186,13 @@ impl TableUse {
     }
 
     pub(crate) fn column(&self, name: &str) -> Option<&ColumnUse> {
-        let columns = || self.columns.iter();
-        columns().find(|column| column.name == name).or_else(|| {
-            columns().find(|column| {
-                same_name(&column.name, name) && column.renamed_from.as_deref() != Some(name)
-            })
+        if let Some(column) = self.columns.iter().find(|column| column.name == name) {
+            return Some(column);
+        }
+
+        // Letter case is ignored, unless the version has renamed the column from this very spelling.
+        self.columns.iter().find(|column| {
+            same_name(&column.name, name) && column.renamed_from.as_deref() != Some(name)
         })
     }
 }

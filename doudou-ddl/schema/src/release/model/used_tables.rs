@@ -15,7 +15,7 @@ pub(crate) struct UsedTables {
     tables: Vec<TableUse>,
     /// The position of each table.
     by_key: HashMap<TableKey, usize>,
-    /// The same by the names in their `rename_from`.
+    /// The position of each table, by each name in its `rename_from`.
     by_former_key: HashMap<TableKey, usize>,
 }
 
@@ -68,9 +68,16 @@ impl UsedTables {
 
     fn position(&self, table: &Table) -> Option<usize> {
         let key = self.naming.of(table);
-        (self.by_key.get(&key))
-            .or_else(|| self.naming.former(table).find_map(|former| self.by_key.get(&former)))
-            .or_else(|| self.by_former_key.get(&key))
-            .copied()
+        if let Some(position) = self.by_key.get(&key) {
+            return Some(*position);
+        }
+
+        // The record may be older than a rename of the table, or else newer.
+        for former in self.naming.former(table) {
+            if let Some(position) = self.by_key.get(&former) {
+                return Some(*position);
+            }
+        }
+        self.by_former_key.get(&key).copied()
     }
 }

@@ -115,13 +115,11 @@ impl Version {
         self.name.ends_with(DEVELOPMENT)
     }
 
+    /// Whether this is a program version that declares the same tables as `other`.
     pub(crate) fn has_structs_of(&self, other: &Self) -> bool {
-        !self.is_reader()
-            && self.tables.all().iter().map(TableUse::form).eq(other
-                .tables
-                .all()
-                .iter()
-                .map(TableUse::form))
+        let own_tables = self.tables.all().iter().map(TableUse::form);
+        let other_tables = other.tables.all().iter().map(TableUse::form);
+        !self.is_reader() && own_tables.eq(other_tables)
     }
 
     pub(crate) fn json(&self) -> String {
@@ -137,16 +135,20 @@ impl Version {
     /// Whether this version is later than `other`. Dotted version numbers decide if both have one
     /// and they differ. Otherwise the version that was recorded later is the later one.
     pub(crate) fn follows(&self, other: &Self) -> bool {
-        let numbers = |name: &str| -> Option<Vec<u64>> {
-            let name = name.trim_start_matches('v');
-            name.contains('.')
-                .then(|| name.split('.').map(|number| number.parse().ok()).collect())?
-        };
-        match numbers(&self.name).zip(numbers(&other.name)) {
-            Some((own, others)) if own != others => own > others,
+        match (dotted_numbers(&self.name), dotted_numbers(&other.name)) {
+            (Some(own), Some(others)) if own != others => own > others,
             _ => self.position > other.position,
         }
     }
+}
+
+/// Returns the numbers of a version name such as `1.2.0` or `v1.2`, and `None` for any other name.
+fn dotted_numbers(name: &str) -> Option<Vec<u64>> {
+    let name = name.trim_start_matches('v');
+    if !name.contains('.') {
+        return None;
+    }
+    name.split('.').map(|number| number.parse().ok()).collect()
 }
 
 /// Returns the 64-bit FNV-1a hash of the parts, in hexadecimal digits.

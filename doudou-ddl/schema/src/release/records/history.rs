@@ -1,7 +1,8 @@
 //! The migration history: which statements ran, when, and from which account and program. It is
 //! kept only in databases that record versions. An entry is written before its statements run, so a
-//! killed sync leaves one too. At its end, it keeps only those that have run.
+//! killed sync leaves one too. When the sync ends, the entry is cut to the statements that have run.
 
+use std::env;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::store;
@@ -69,32 +70,41 @@ pub(crate) async fn has_created(
     );
     let rows = connection.query("reading the history", &query).await?;
     let syntax = if name.starts_with('`') { Syntax::BACKTICKS } else { Syntax::COMMON };
-    let entries: Vec<_> = rows
-        .iter()
-        .flatten()
-        .flatten()
-        .map(|sql| lexer::code(sql, syntax).collect::<Vec<_>>())
-        .collect();
-    let clauses = entries
-        .iter()
-        .flat_map(|tokens| tokens.split(|token| token.is(";")))
-        .filter(|statement| names_table(&naming, statement, table))
-        .flat_map(|statement| statement.split(|token| token.is(",")));
+
     // Only the first clause with this name counts. If that is a drop, the object was unmanaged,
     // and a sync has merely dropped and recreated it.
-    let mut own = clauses.filter(|clause| {
-        clause.windows(2).any(|pair| {
-            pair[0].is("KEY INDEX CONSTRAINT CHECK CONCURRENTLY") && pair[1].text == name
-        })
-    });
-    Ok(own.next().is_some_and(|clause| {
-        let has = |words| clause.iter().any(|token| token.is(words));
-        !has("DROP") && (!is_unique || has("UNIQUE EXCLUDE"))
-    }))
+    for sql in rows.iter().flatten().flatten() {
+        let tokens: Vec<_> = lexer::code(sql, syntax).collect();
+        if let Some(clause) = first_clause_about(&naming, &tokens, table, &name) {
+            let is_drop = clause.iter().any(|token| token.is("DROP"));
+            let makes_unique = clause.iter().any(|token| token.is("UNIQUE EXCLUDE"));
+            return Ok(!is_drop && (makes_unique || !is_unique));
+        }
+    }
+    Ok(false)
 }
 
-/// Whether a statement has a name of `table`. A plan quotes each name, and states the namespace if
-/// the database has any.
+/// Returns the first clause, among the statements in `tokens` that name `table`, which is about the
+/// index or constraint `quoted_name`.
+fn first_clause_about<'t, 's>(
+    naming: &Naming,
+    tokens: &'t [Token<'s>],
+    table: &TableKey,
+    quoted_name: &str,
+) -> Option<&'t [Token<'s>]> {
+    let statements = tokens.split(|token| token.is(";"));
+    let mut clauses = statements
+        .filter(|statement| names_table(naming, statement, table))
+        .flat_map(|statement| statement.split(|token| token.is(",")));
+    clauses.find(|clause| {
+        clause.windows(2).any(|pair| {
+            pair[0].is("KEY INDEX CONSTRAINT CHECK CONCURRENTLY") && pair[1].text == quoted_name
+        })
+    })
+}
+
+/// Whether a statement names `table`. A plan quotes each name, and states the namespace if the
+/// database has namespaces.
 fn names_table(naming: &Naming, statement: &[Token<'_>], table: &TableKey) -> bool {
     if naming.home().is_none() {
         return statement
@@ -110,7 +120,7 @@ fn names_table(naming: &Naming, statement: &[Token<'_>], table: &TableKey) -> bo
     })
 }
 
-/// Returns the name that a token has in quotes.
+/// Returns the name in a quoted identifier, or `None` for any other token.
 fn unquoted(token: &Token<'_>) -> Option<String> {
     let quote = token.text.get(..1).filter(|first| matches!(*first, "`" | "\""))?;
     let name = token.text.strip_prefix(quote)?.strip_suffix(quote)?;
@@ -134,10 +144,7 @@ pub(crate) async fn add(
     outcome: &str,
 ) -> Result<u128, Error> {
     prepare(connection).await?;
-    let variable = |names: [&str; 2]| names.into_iter().find_map(|name| std::env::var(name).ok());
-    let mut caller = program.to_owned();
-    caller.extend(variable(["USER", "USERNAME"]).map(|user| format!(", user {user}")));
-    caller.extend(variable(["HOSTNAME", "COMPUTERNAME"]).map(|host| format!(", host {host}")));
+    let caller = describe_caller(program);
     let id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
     let dialect = connection.dialect();
     let insert = format!(
@@ -146,7 +153,21 @@ pub(crate) async fn add(
         dialect.account(),
         [&caller, statements, outcome].map(|text| dialect.string(text)).join(", ")
     );
-    connection.query("writing the history", &insert).await.map(|_| id)
+    connection.query("writing the history", &insert).await?;
+    Ok(id)
+}
+
+/// Returns `program`, followed by its operating system user and its host if they are known.
+fn describe_caller(program: &str) -> String {
+    // The first name of each variable is that on Unix, and the second that on Windows.
+    let mut caller = program.to_owned();
+    if let Ok(user) = env::var("USER").or_else(|_| env::var("USERNAME")) {
+        caller += &format!(", user {user}");
+    }
+    if let Ok(host) = env::var("HOSTNAME").or_else(|_| env::var("COMPUTERNAME")) {
+        caller += &format!(", host {host}");
+    }
+    caller
 }
 
 /// Adds a history entry for a command that changes only doudou's own records, and runs no

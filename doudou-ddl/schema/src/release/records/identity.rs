@@ -38,24 +38,27 @@ impl Identity {
         fingerprint(&[self.server.as_deref().unwrap_or_default(), place])
     }
 
-    /// Whether both are the same database. The address decides if a server doesn't tell. It must
-    /// also agree for two nodes of a cluster, because clusters are often set up with the same name.
+    /// Whether both identities belong to the same database.
+    ///
+    /// Only the address decides if a server reports no identity. Two nodes of a cluster count as one
+    /// database only at the same address, because clusters are often set up with the same name.
     #[must_use]
     pub fn is(&self, other: &Self, has_same_address: bool) -> bool {
-        let is_peer = self.cluster.is_some() && self.cluster == other.cluster;
-        match (&self.server, &other.server) {
-            (Some(own), Some(theirs)) => {
-                if has_same_address {
-                    own == theirs || is_peer
-                } else {
-                    own == theirs && self.process == other.process
-                }
-            }
-            _ => has_same_address,
+        let (Some(own), Some(theirs)) = (&self.server, &other.server) else {
+            return has_same_address;
+        };
+
+        if has_same_address {
+            let is_same_cluster = self.cluster.is_some() && self.cluster == other.cluster;
+            own == theirs || is_same_cluster
+        } else {
+            own == theirs && self.process == other.process
         }
     }
 }
 
+/// Hashes the results of `queries` together with the database's name. Returns `None` if no query
+/// gives a value.
 async fn hash(connection: &mut Connection, queries: &[&str]) -> Result<Option<String>, Error> {
     let mut values = Vec::new();
     for query in queries {
@@ -66,6 +69,11 @@ async fn hash(connection: &mut Connection, queries: &[&str]) -> Result<Option<St
             Err(error) => return Err(error),
         }
     }
-    let parts = values.iter().map(String::as_str).chain([connection.database()]);
-    Ok((!values.is_empty()).then(|| fingerprint(&parts.collect::<Vec<_>>())))
+    if values.is_empty() {
+        return Ok(None);
+    }
+
+    let mut parts: Vec<&str> = values.iter().map(String::as_str).collect();
+    parts.push(connection.database());
+    Ok(Some(fingerprint(&parts)))
 }

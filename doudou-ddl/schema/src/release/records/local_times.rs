@@ -12,15 +12,17 @@ use crate::{Connection, Kind};
 pub(super) struct LocalTimes<'a>(Vec<(&'a Table, &'a Column)>);
 
 impl<'a> LocalTimes<'a> {
-    /// Finds them among the structs. An existing column counts with its own type, which may not be
-    /// its field's: an external table keeps it, and a sync converts it in the present zone.
+    /// Finds those fields among the structs.
+    ///
+    /// An existing column is judged by its own type, which may differ from its field's. An external
+    /// table keeps that type, and a sync converts its values in the present zone.
     pub(super) async fn find(
         connection: &mut Connection,
         structs: &'a [Table],
     ) -> Result<Self, Error> {
         let kind = connection.kind();
-        let named: Vec<_> = structs.iter().map(without_history).collect();
-        let existing = connection.describe_quietly(&named, None).await?.tables;
+        let under_current_names: Vec<_> = structs.iter().map(without_history).collect();
+        let existing = connection.describe_quietly(&under_current_names, None).await?.tables;
         let naming = connection.naming();
         let existing = naming.index(&existing);
         let mut fields = Vec::new();
@@ -52,11 +54,15 @@ impl<'a> LocalTimes<'a> {
     }
 }
 
+/// Whether the values of `field` depend on the time zone if they are stored in `column` of `table`.
 fn depends_on_zone(kind: Kind, field: &Column, table: &Table, column: &Column) -> bool {
     let capacity = kind.capacity(table, column);
+    if is_local_time(&capacity) {
+        return true;
+    }
+
     match field.ty {
-        _ if is_local_time(&capacity) => true,
-        // In any other column, such as a text, it is stored as a local time.
+        // In any column but a `timestamptz`, such as a text, an instant is stored as a local time.
         Type::Instant => !matches!(capacity, Capacity::Sized(family, _) if family == "timestamptz"),
         // A date is stored as it is, but its default may be the current one.
         Type::Date => column.has_default(),

@@ -12,8 +12,9 @@ use std::time::Duration;
 
 use crate::Connection;
 use crate::Program;
-use crate::declared::Table;
 use crate::declared::names::{HISTORY, STEPS, VERSIONS, same_name};
+use crate::declared::{Column, Table};
+use crate::naming::{Naming, TableKey};
 use crate::plan::{ApplyOptions, Error};
 use crate::release::model::version::{READER, Version};
 
@@ -38,7 +39,9 @@ pub async fn create(connection: &mut Connection) -> Result<(), Error> {
 pub async fn missing(connection: &mut Connection) -> Result<Vec<&'static str>, Error> {
     let mut missing = Vec::new();
     for name in [VERSIONS, STEPS, HISTORY] {
-        missing.extend((!store::exists(connection, name).await?).then_some(name));
+        if !store::exists(connection, name).await? {
+            missing.push(name);
+        }
     }
     Ok(missing)
 }
@@ -68,13 +71,14 @@ pub async fn unsynced_fields(
     let mut missing = Vec::new();
     for own in declared {
         let Some(actual) = existing.get(&naming.of(own)) else { continue };
-        let exists =
-            |name: &String| actual.columns.iter().any(|column| same_name(&column.name, name));
-        let fields = own.columns.iter().filter(|field| {
-            !field.is_tenant && !field.renamed_from.iter().chain([&field.name]).any(exists)
-        });
-        missing.extend(fields.map(|field| (own, field)));
+        for field in &own.columns {
+            if !field.is_tenant && !has_column_for(actual, field) {
+                missing.push((own, field));
+            }
+        }
     }
+
+    // A field that a recorded version has had isn't new, so its column was dropped.
     if !missing.is_empty() {
         let mut records = store::read(connection).await?;
         records.versions.retain(Version::was_applied);
@@ -83,6 +87,12 @@ pub async fn unsynced_fields(
         });
     }
     Ok(missing.iter().map(|(own, field)| format!("{}.{}", own.full_name(), field.name)).collect())
+}
+
+/// Whether `table` has a column with the name of `field`, or with that in its `rename_from`.
+fn has_column_for(table: &Table, field: &Column) -> bool {
+    let mut names = field.renamed_from.iter().chain([&field.name]);
+    names.any(|name| table.columns.iter().any(|column| same_name(&column.name, name)))
 }
 
 /// Returns the recorded program versions that have completed a startup, and the external readers.
@@ -114,38 +124,15 @@ pub async fn add_reader(
     let mut tables = connection.describe_like(&[], "").await?.tables;
     connection.take_warnings();
     let naming = connection.naming();
-    let mut unknown: BTreeSet<_> = uses.iter().collect();
-    for table in &mut tables {
-        let key = naming.of(table);
-        table.columns.retain(|column| {
-            let names_it = |given: &str| {
-                let without_column = given.strip_suffix(&format!(".{}", column.name));
-                [Some(given), without_column]
-                    .into_iter()
-                    .flatten()
-                    .any(|table| naming.parse(table) == key)
-            };
-            unknown.retain(|given| !names_it(given));
-            uses.iter().any(|given| names_it(given))
-        });
-    }
-    if let Some(name) = unknown.first() {
-        let without_column = name.rsplit_once('.').map_or(name.as_str(), |(table, _)| table);
-        let keys = [name, without_column].map(|table| naming.parse(table));
+
+    let unknown = keep_used_columns(&naming, &mut tables, uses);
+    if let Some(entry) = unknown.first() {
         let records = store::read(connection).await?;
-        if let Some(rename) =
-            records.table_renames().find(|rename| keys.contains(&rename.view_key(&naming)))
-        {
-            return Err(Error::Options(format!(
-                "the rename of `{}` to `{}` is unfinished; run `{Program} sync` once nothing needs the old name, and then register the reader",
-                rename.table, rename.target
-            )));
-        }
-        return Err(Error::Options(format!(
-            "the database has no `{name}`; write `table` or `table.column`, with the table's prefix"
-        )));
+        return Err(unknown_use(&naming, &records, entry));
     }
     tables.retain(|table| !table.columns.is_empty());
+
+    // Add the new record before the earlier one is removed, so that one of them always exists.
     create(connection).await?;
     let reader = Version::new(name, READER, connection.kind(), &tables, READER_ROLLBACK_WINDOW);
     store::add_version(connection, &reader, Some(READER_ROLLBACK_WINDOW)).await?;
@@ -157,8 +144,59 @@ pub async fn add_reader(
     history::note(connection, &format!("register the reader {name}: {}", uses.join(", "))).await
 }
 
+/// Removes from `tables` the columns that no entry of `uses` names. Returns the entries that name no
+/// column.
+fn keep_used_columns<'a>(
+    naming: &Naming,
+    tables: &mut [Table],
+    uses: &'a [String],
+) -> BTreeSet<&'a String> {
+    let mut unknown: BTreeSet<_> = uses.iter().collect();
+    for table in tables {
+        let key = naming.of(table);
+        table.columns.retain(|column| {
+            let mut is_used = false;
+            for entry in uses {
+                if names_column(naming, entry, &key, &column.name) {
+                    unknown.remove(entry);
+                    is_used = true;
+                }
+            }
+            is_used
+        });
+    }
+    unknown
+}
+
+/// Whether a reader's `entry` is `table.column` for this column, or the name of its whole table.
+fn names_column(naming: &Naming, entry: &str, table: &TableKey, column: &str) -> bool {
+    let without_column = entry.strip_suffix(&format!(".{column}"));
+    naming.parse(entry) == *table || without_column.is_some_and(|name| naming.parse(name) == *table)
+}
+
+/// Returns the error for a reader's `entry` that names no existing table or column.
+fn unknown_use(naming: &Naming, records: &store::Records, entry: &str) -> Error {
+    // The entry may name the view of a table's rename. A dot in it may follow the table's namespace
+    // or precede a column, so both readings count.
+    let without_column = entry.rsplit_once('.').map_or(entry, |(table, _)| table);
+    let keys = [naming.parse(entry), naming.parse(without_column)];
+    if let Some(rename) =
+        records.table_renames().find(|rename| keys.contains(&rename.view_key(naming)))
+    {
+        return Error::Options(format!(
+            "the rename of `{}` to `{}` is unfinished; run `{Program} sync` once nothing needs the old name, and then register the reader",
+            rename.table, rename.target
+        ));
+    }
+
+    Error::Options(format!(
+        "the database has no `{entry}`; write `table` or `table.column`, with the table's prefix"
+    ))
+}
+
 /// Deletes the records of the external reader or service called `name`, or of the version with that
-/// short id. A service loses its time zone too. Returns their labels. A version that is still running will record itself again.
+/// short id. A service loses its time zone too. Returns the labels of the records. A version that is
+/// still running will record itself again.
 ///
 /// # Errors
 /// No record has that name or id, or a query fails.
@@ -166,7 +204,9 @@ pub async fn forget(connection: &mut Connection, name: &str) -> Result<Vec<Strin
     let _guard = connection.lock(ApplyOptions::default().wait).await?;
     let mut labels = Vec::new();
     for version in store::read(connection).await?.versions {
-        if !name.is_empty() && version.service == name || version.short_id() == name {
+        // The records of `doudou ddl sync` have an empty service name, which must not match.
+        let is_of_service = !name.is_empty() && version.service == name;
+        if is_of_service || version.short_id() == name {
             store::remove_version(connection, &version.id).await?;
             labels.push(version.label());
         }

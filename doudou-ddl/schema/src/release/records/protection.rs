@@ -10,8 +10,9 @@ use crate::Program;
 use crate::declared::names::{HISTORY, PROTECTION};
 use crate::plan::Error;
 
-/// Returns the reason why a change without a saved plan is refused. Its commands have `options`,
-/// which select the database, and the table prefix. Without those they would reach other tables.
+/// Returns the message that refuses a change without a saved plan. The commands that it suggests
+/// repeat `options`, which select the database, and the table prefix, because they would otherwise
+/// reach other tables.
 #[must_use]
 pub fn refusal(options: &[String], prefix: &str) -> String {
     let options: String = options.iter().map(|option| format!(" {option}")).collect();
@@ -31,16 +32,12 @@ pub async fn is_on(connection: &mut Connection) -> Result<bool, Error> {
     Ok(!marks(connection).await?.is_empty())
 }
 
-/// Lists the marks. A sync can reach the tables of any namespace, so each one counts.
+/// Lists the tables that mark the database as protected. A sync can reach the tables of any
+/// namespace, so a mark in any of them counts.
 async fn marks(connection: &mut Connection) -> Result<Vec<String>, Error> {
     let query = connection.dialect().all_named(PROTECTION);
-    Ok(connection
-        .query("reading the tables", &query)
-        .await?
-        .into_iter()
-        .flatten()
-        .flatten()
-        .collect())
+    let rows = connection.query("reading the tables", &query).await?;
+    Ok(rows.into_iter().flatten().flatten().collect())
 }
 
 /// Turns the protection on or off. Returns whether that changed it.
@@ -49,9 +46,11 @@ async fn marks(connection: &mut Connection) -> Result<Vec<String>, Error> {
 /// The account may not create or drop the table.
 pub async fn set(connection: &mut Connection, is_wanted: bool) -> Result<bool, Error> {
     let marks = marks(connection).await?;
-    if marks.is_empty() != is_wanted {
+    let is_protected = !marks.is_empty();
+    if is_protected == is_wanted {
         return Ok(false);
     }
+
     if is_wanted {
         // Clusters demand a primary key.
         store::create(connection, PROTECTION, "id integer NOT NULL PRIMARY KEY").await?;

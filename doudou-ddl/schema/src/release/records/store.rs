@@ -84,20 +84,14 @@ impl Records {
             self.declarations(own).filter_map(|used| used.meanings.as_ref()?.get(meaning::TABLE));
         // A record has the clause as an escaped string in double quotes.
         let recorded = recorded.map(|text| text.replace("\\n", " ").replace('"', " "));
-        let known: Vec<_> = recorded.chain([declared.clone()]).collect();
-        let words: Vec<_> = actual
-            .partition_by
-            .as_ref()?
-            .split([' ', '\n', '(', ')', ',', '`'])
-            .filter(|word| !word.is_empty())
-            .collect();
-        let names = words
-            .windows(2)
-            .filter(|pair| pair[0].eq_ignore_ascii_case("partition"))
-            .map(|pair| pair[1]);
-        let unknown: Vec<_> =
-            names.filter(|name| !known.iter().any(|clause| mentions(clause, name))).collect();
-        (!unknown.is_empty()).then(|| format!("`{}`", unknown.join("`, `")))
+        let known_clauses: Vec<_> = recorded.chain([declared.clone()]).collect();
+
+        let mut unmanaged = partition_names(actual.partition_by.as_ref()?);
+        unmanaged.retain(|name| !known_clauses.iter().any(|clause| mentions(clause, name)));
+        if unmanaged.is_empty() {
+            return None;
+        }
+        Some(format!("`{}`", unmanaged.join("`, `")))
     }
 
     /// Returns the unfinished renames of tables, whose new names are views.
@@ -108,6 +102,17 @@ impl Records {
     pub(crate) fn has_transition(&self, transition: &Transition) -> bool {
         self.transitions.iter().any(|stored| stored.number == transition.number)
     }
+}
+
+/// Returns the names of the partitions in a partitioning clause: the word after each `PARTITION`.
+fn partition_names(clause: &str) -> Vec<&str> {
+    let words: Vec<_> =
+        clause.split([' ', '\n', '(', ')', ',', '`']).filter(|word| !word.is_empty()).collect();
+    words
+        .windows(2)
+        .filter(|pair| pair[0].eq_ignore_ascii_case("partition"))
+        .map(|pair| pair[1])
+        .collect()
 }
 
 pub(crate) async fn has_version(connection: &mut Connection, id: &str) -> Result<bool, Error> {
@@ -122,14 +127,20 @@ pub(crate) async fn create(
     table: &str,
     columns: &str,
 ) -> Result<(), Error> {
-    if !exists(connection, table).await? {
-        let (_, options) = connection.dialect().storage();
-        let mut create = format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}");
-        // Only the record of a step commits with the program's rows.
-        let register = connection.dialect().register(table).filter(|_| table == STEPS);
-        create.extend(register.map(|sql| format!("; {sql}")));
-        connection.query(&format!("creating the table `{table}`"), &create).await?;
+    if exists(connection, table).await? {
+        return Ok(());
     }
+
+    let (_, options) = connection.dialect().storage();
+    let mut sql = format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}");
+    // The record of a step commits together with the program's rows, which may be on other servers
+    // of a cluster. The other tables are written alone.
+    if table == STEPS
+        && let Some(register) = connection.dialect().register(table)
+    {
+        sql += &format!("; {register}");
+    }
+    connection.query(&format!("creating the table `{table}`"), &sql).await?;
     Ok(())
 }
 
@@ -137,60 +148,91 @@ pub(crate) async fn exists(connection: &mut Connection, name: &str) -> Result<bo
     connection.exists(&TableName { namespace: None, name: name.to_owned() }).await
 }
 
+/// Reads all records. A table that doesn't exist counts as empty.
 pub(crate) async fn read(connection: &mut Connection) -> Result<Records, Error> {
-    let naming = connection.naming();
     let mut records = Records::default();
     if exists(connection, VERSIONS).await? {
         records.has_versions = true;
-        let now = connection.dialect().now();
-        let query = format!(
-            "SELECT id, number, service, name, has_started, {now} - seen_at, needed_until - {now}, \
-             definition FROM {VERSIONS} ORDER BY number"
-        );
-        for row in connection.query("reading the recorded versions", &query).await? {
-            let text = |at: usize| row[at].clone().unwrap_or_default();
-            let number = |at: usize| text(at).parse::<u64>().ok();
-            let tables = serde_json::from_str::<Vec<TableUse>>(&text(7));
-            let list = if tables.is_ok() { &mut records.versions } else { &mut records.unreadable };
-            list.push(Version {
-                id: text(0),
-                position: number(1).unwrap_or_default(),
-                service: text(2),
-                name: text(3),
-                has_started: number(4) == Some(1),
-                absent_for: Duration::from_millis(number(5).unwrap_or_default()),
-                needed_for: number(6).filter(|_| text(3) != READER).map(Duration::from_millis),
-                tables: UsedTables::new(&naming, tables.into_iter().flatten()),
-            });
-        }
-        records.unreadable.retain(|version| version.needed_for.is_some());
+        read_versions(connection, &mut records).await?;
     }
     if exists(connection, STEPS).await? {
         records.has_steps_table = true;
-        let query = format!("SELECT kind, name, state FROM {STEPS} ORDER BY name");
-        for row in connection.query("reading the recorded steps", &query).await? {
-            let [kind, name, state] = [0, 1, 2].map(|at| row[at].as_deref().unwrap_or_default());
-            match kind {
-                TRANSITION => {
-                    records.transitions.push(serde_json::from_str(state).map_err(|error| {
-                        Error::Unsupported(format!(
-                            "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
-                         update doudou, or let that version finish it"
-                        ))
-                    })?);
-                }
-                BASELINE => {
-                    let tables = serde_json::from_str::<Vec<_>>(state).unwrap_or_default();
-                    records.baselines.push(UsedTables::new(&naming, tables));
-                }
-                "done" => {
-                    records.steps.insert(name.to_owned(), state.to_owned());
-                }
-                _ => {}
-            }
-        }
+        read_steps(connection, &mut records).await?;
     }
     Ok(records)
+}
+
+/// Adds the rows of [`VERSIONS`] to `records`.
+async fn read_versions(connection: &mut Connection, records: &mut Records) -> Result<(), Error> {
+    let naming = connection.naming();
+    let now = connection.dialect().now();
+    let query = format!(
+        "SELECT id, number, service, name, has_started, {now} - seen_at, needed_until - {now}, \
+         definition FROM {VERSIONS} ORDER BY number"
+    );
+
+    for row in connection.query("reading the recorded versions", &query).await? {
+        let [id, number, service, name, has_started, absent_millis, needed_millis, definition]: [String; 8] =
+            std::array::from_fn(|at| row[at].clone().unwrap_or_default());
+
+        // After a version's deadline, the time left is negative, and so doesn't parse. An external
+        // reader has no deadline.
+        let needed_for = match needed_millis.parse::<u64>() {
+            Ok(millis) if name != READER => Some(Duration::from_millis(millis)),
+            _ => None,
+        };
+        let tables = serde_json::from_str::<Vec<TableUse>>(&definition);
+        let is_readable = tables.is_ok();
+        let version = Version {
+            id,
+            position: number.parse().unwrap_or_default(),
+            service,
+            name,
+            has_started: has_started.parse::<u64>() == Ok(1),
+            absent_for: Duration::from_millis(absent_millis.parse().unwrap_or_default()),
+            needed_for,
+            tables: UsedTables::new(&naming, tables.unwrap_or_default()),
+        };
+
+        if is_readable {
+            records.versions.push(version);
+        } else if needed_for.is_some() {
+            records.unreadable.push(version);
+        }
+    }
+    Ok(())
+}
+
+/// Adds the transitions, baselines and finished steps in [`STEPS`] to `records`.
+async fn read_steps(connection: &mut Connection, records: &mut Records) -> Result<(), Error> {
+    let naming = connection.naming();
+    let query = format!("SELECT kind, name, state FROM {STEPS} ORDER BY name");
+
+    for row in connection.query("reading the recorded steps", &query).await? {
+        let [kind, name, state] = [0, 1, 2].map(|at| row[at].as_deref().unwrap_or_default());
+        match kind {
+            TRANSITION => records.transitions.push(parse_transition(name, state)?),
+            BASELINE => {
+                let tables = serde_json::from_str::<Vec<_>>(state).unwrap_or_default();
+                records.baselines.push(UsedTables::new(&naming, tables));
+            }
+            "done" => {
+                records.steps.insert(name.to_owned(), state.to_owned());
+            }
+            // The table has other rows too, such as time zones and the heartbeat of a backfill.
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn parse_transition(name: &str, state: &str) -> Result<Transition, Error> {
+    serde_json::from_str(state).map_err(|error| {
+        Error::Unsupported(format!(
+            "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
+             update doudou, or let that version finish it"
+        ))
+    })
 }
 
 /// Creates the table of transitions and steps and, if `with_versions` is set, the table of versions.
@@ -205,16 +247,27 @@ pub(crate) async fn prepare(connection: &mut Connection, with_versions: bool) ->
          name {text} NOT NULL, has_started integer NOT NULL, seen_at bigint NOT NULL, \
          needed_until bigint NOT NULL, definition {text} NOT NULL"
     );
-    for (table, columns) in
-        with_versions.then_some((VERSIONS, versions)).into_iter().chain([(STEPS, steps)])
-    {
-        create(connection, table, &columns).await?;
-        let probe = format!(
-            "UPDATE {table} SET name = name WHERE 1 = 0; DELETE FROM {table} WHERE 1 = 0; \
-             INSERT INTO {table} SELECT * FROM {table} WHERE 1 = 0"
-        );
-        connection.query(&format!("writing to the table `{table}`"), &probe).await?;
+
+    if with_versions {
+        create_writable(connection, VERSIONS, &versions).await?;
     }
+    create_writable(connection, STEPS, &steps).await
+}
+
+/// Like [`create`], and fails unless the account may update, delete and insert the table's rows.
+async fn create_writable(
+    connection: &mut Connection,
+    table: &str,
+    columns: &str,
+) -> Result<(), Error> {
+    create(connection, table, columns).await?;
+
+    // These statements match no row, so they only test the privileges.
+    let probe = format!(
+        "UPDATE {table} SET name = name WHERE 1 = 0; DELETE FROM {table} WHERE 1 = 0; \
+         INSERT INTO {table} SELECT * FROM {table} WHERE 1 = 0"
+    );
+    connection.query(&format!("writing to the table `{table}`"), &probe).await?;
     Ok(())
 }
 
@@ -249,7 +302,9 @@ pub(crate) async fn add_version(
          INSERT INTO {VERSIONS} (id, number, service, name, has_started, seen_at, needed_until, definition) \
          SELECT {id}, coalesce(max(number), 0) + 1, {service}, {name}, 0, {now}, 0, {tables} FROM {VERSIONS}"
     );
-    sql.extend(window.map(|window| format!("; {}", heartbeat(dialect, &version.id, window))));
+    if let Some(window) = window {
+        sql += &format!("; {}", heartbeat(dialect, &version.id, window));
+    }
     write(connection, sql).await
 }
 
@@ -292,17 +347,21 @@ pub(crate) async fn forget_oldest(
     records: &Records,
     service: &str,
 ) -> Result<(), Error> {
-    let is_gone = |version: &&Version| {
-        version.service == service && version.needed_for.is_none() && !version.is_reader()
-    };
-    for version in
-        records.versions.iter().rev().filter(is_gone).skip(REMEMBERED).collect::<Vec<_>>()
-    {
+    let mut gone = Vec::new();
+    for version in &records.versions {
+        if version.service == service && version.needed_for.is_none() && !version.is_reader() {
+            gone.push(version);
+        }
+    }
+
+    // The records are in the order of their age, with the oldest first.
+    for version in gone.into_iter().rev().skip(REMEMBERED) {
         remove_version(connection, &version.id).await?;
     }
     Ok(())
 }
 
+/// Records the tables of `version` as a baseline, unless the version itself is recorded.
 pub(crate) async fn add_baseline(
     connection: &mut Connection,
     version: &Version,

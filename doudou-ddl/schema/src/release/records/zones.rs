@@ -2,9 +2,9 @@
 //!
 //! A record is a row of `doudou_steps`. Earlier releases skip its `kind`, and write none.
 //!
-//! A record is never a guess. Once a version has run without one, nobody knows the zone of its rows:
-//! the next process to start may be a migration job with other settings. So only
-//! `DB_TIME_ZONE_CONFIRMED` makes a record then.
+//! A record is never a guess. Once a version has run without one, the zone of its rows is unknown,
+//! because the next process to start may be a migration job with other settings. The zone is then
+//! recorded only if `DB_TIME_ZONE_CONFIRMED` names it.
 
 use doudou_connect::{Declaration, Target, Zone};
 use serde::{Deserialize, Serialize};
@@ -68,6 +68,14 @@ enum Write {
     Replace(Record),
 }
 
+/// The way in which a read treats a table that another session has locked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum IfLocked {
+    Wait,
+    /// The table counts as empty if it stays locked for one attempt.
+    Skip,
+}
+
 /// Compares the zone of `target`, to which `connection` leads, with the recorded ones.
 ///
 /// # Errors
@@ -82,33 +90,41 @@ pub async fn compare(
     let zone = &target.zone().unwrap_or(Zone::UTC);
     let Caller { service, prefix, tables, has_edition } = caller;
     let wanted = Record { service: service.into(), prefix: prefix.into(), zone: zone.label() };
-    let is_utc = zone.is_utc() && !connection.converts_times();
-    let ignored = declaration.only_parameters().filter(|_| !has_edition && !is_utc);
     let is_service = !service.is_empty();
+    // A command reads the records only to warn, and a warning must not stop it.
+    let if_locked = if is_service { IfLocked::Wait } else { IfLocked::Skip };
 
-    // A service records its zone before it counts as started, so the order of these reads matters.
-    let started = if ignored.is_some() {
-        started_services(connection, is_service).await?
+    // doudou 0.1.10 ignored a zone in the URL's parameters, and stored UTC. So if only they declare
+    // another zone, the rows of a service without a record may be in either.
+    let is_utc = zone.is_utc() && !connection.converts_times();
+    let once_ignored = if has_edition || is_utc { None } else { declaration.only_parameters() };
+
+    // A service records its zone before it counts as started. So the zones are read last, or else a
+    // service that starts meanwhile would seem to have run without a record.
+    let started = if once_ignored.is_some() {
+        started_services(connection, if_locked).await?
     } else {
         Vec::new()
     };
     let versions =
         if is_service { started_versions(connection, service).await? } else { Vec::new() };
-    let records = read(connection, is_service).await?;
+    let records = read(connection, if_locked).await?;
 
     let (own, others): (Vec<_>, Vec<_>) =
         records.iter().partition(|record| record.name() == wanted.name());
-    let earlier = started.iter().find(|name| records.iter().all(|record| record.service != **name));
-    // With another prefix, a version has had other tables.
-    let shares_a_table = |version: &Version| tables.iter().any(|own| version.table(own).is_some());
-    match (own.first(), ignored.zip(earlier)) {
-        (Some(own), _) if **own == wanted => {}
-        (Some(own), _) if zone.fits_label(&own.zone) => {
+    let without_record =
+        started.iter().find(|name| records.iter().all(|record| record.service != **name));
+
+    match own.first() {
+        Some(own) if **own == wanted => {}
+        // The zone has another name, but the same offsets.
+        Some(own) if zone.fits_label(&own.zone) => {
             comparison.pending = Some(Write::Replace(wanted));
         }
-        (Some(own), _) => {
+        // The zone has changed, which is harmless only if no stored value depends on it.
+        Some(own) => {
             let times = LocalTimes::find(connection, tables).await?;
-            // Without the versions, nothing shows that the record is about no column.
+            // Without recorded versions, nothing shows that the service has stored no times.
             let has_stored_times =
                 versions.is_empty() || versions.iter().any(|version| times.occur_in(version));
             if !has_stored_times {
@@ -117,28 +133,42 @@ pub async fn compare(
                 comparison.refusal = Some(refusal(own, declaration, zone));
             }
         }
-        (None, Some((parameters, earlier))) => {
-            comparison.warnings.push(ambiguity(earlier, &parameters, zone));
+        None => {
+            if let (Some(parameters), Some(earlier)) = (&once_ignored, without_record) {
+                comparison.warnings.push(ambiguity(earlier, parameters, zone));
+            } else if is_service {
+                if have_used_any(&versions, tables) && !declaration.confirms(zone) {
+                    comparison.note = Some(unrecorded(service, declaration, zone));
+                } else {
+                    comparison.pending = Some(Write::Insert(wanted));
+                }
+            }
         }
-        (None, None) if !is_service => {}
-        (None, None) if versions.iter().any(shares_a_table) && !declaration.confirms(zone) => {
-            comparison.note = Some(unrecorded(service, declaration, zone));
-        }
-        (None, None) => comparison.pending = Some(Write::Insert(wanted)),
     }
 
-    let others = others
-        .iter()
-        .filter(|record| !zone.fits_label(&record.zone) && !declaration.confirms(zone));
-    comparison.warnings.extend(others.map(|Record { service, zone: stored, .. }| {
-        format!(
-            "the service `{service}` stores times in {stored}, but here the time zone is {}. If both \
-             use the same tables, declare the same zone; otherwise set DB_TIME_ZONE_CONFIRMED={}",
-            declaration.describe(zone),
-            zone.setting()
-        )
-    }));
+    for other in others {
+        if !zone.fits_label(&other.zone) && !declaration.confirms(zone) {
+            comparison.warnings.push(disagreement(other, declaration, zone));
+        }
+    }
     Ok(comparison)
+}
+
+/// Whether one of `versions` has used one of `tables`. A version with another prefix has had other
+/// tables.
+fn have_used_any(versions: &[Version], tables: &[Table]) -> bool {
+    versions.iter().any(|version| tables.iter().any(|own| version.table(own).is_some()))
+}
+
+/// Returns the warning that another service, or one with another prefix, has a different zone.
+fn disagreement(other: &Record, own: &Declaration, zone: &Zone) -> String {
+    let Record { service, zone: stored, .. } = other;
+    format!(
+        "the service `{service}` stores times in {stored}, but here the time zone is {}. If both \
+         use the same tables, declare the same zone; otherwise set DB_TIME_ZONE_CONFIRMED={}",
+        own.describe(zone),
+        zone.setting()
+    )
 }
 
 fn refusal(
@@ -204,13 +234,10 @@ impl Comparison {
         };
         let Err(error) = store::write(connection, sql).await else { return Ok(None) };
 
-        let is_same = |zone: &str| {
-            zone == record.zone
-                || zone.parse().is_ok_and(|parsed: Zone| parsed.fits_label(&record.zone))
-        };
-        let records = read(connection, true).await?;
+        // The write may have failed because another instance has just recorded its zone.
+        let records = read(connection, IfLocked::Wait).await?;
         match (records.iter().find(|stored| stored.name() == name), write) {
-            (Some(stored), _) if is_same(&stored.zone) => Ok(None),
+            (Some(stored), _) if is_same_zone(&stored.zone, &record.zone) => Ok(None),
             (Some(Record { service, zone, .. }), Write::Insert(_)) => {
                 if LocalTimes::find(connection, tables).await?.is_empty() {
                     return Ok(None);
@@ -226,13 +253,21 @@ impl Comparison {
     }
 }
 
+/// Whether two labels name zones with the same offsets.
+fn is_same_zone(one: &str, other: &str) -> bool {
+    one == other || one.parse().is_ok_and(|zone: Zone| zone.fits_label(other))
+}
+
 /// Deletes the zones of a service. Returns a label for each.
 pub(super) async fn forget(
     connection: &mut Connection,
     service: &str,
 ) -> Result<Vec<String>, Error> {
     let mut labels = Vec::new();
-    for record in read(connection, true).await?.iter().filter(|record| record.service == service) {
+    for record in read(connection, IfLocked::Wait).await? {
+        if record.service != service {
+            continue;
+        }
         let sql = format!("DELETE FROM {STEPS} WHERE name = '{}'", record.name());
         store::write(connection, sql).await?;
         labels.push(format!("the time zone {} of {service}", record.zone));
@@ -240,18 +275,22 @@ pub(super) async fn forget(
     Ok(labels)
 }
 
-async fn read(connection: &mut Connection, waits: bool) -> Result<Vec<Record>, Error> {
+async fn read(connection: &mut Connection, if_locked: IfLocked) -> Result<Vec<Record>, Error> {
     let query = format!("SELECT state FROM {STEPS} WHERE kind = '{ZONE}' ORDER BY name");
-    let states = column(connection, STEPS, &query, waits).await?;
+    let states = query_values(connection, STEPS, &query, if_locked).await?;
     Ok(states.iter().filter_map(|state| serde_json::from_str(state).ok()).collect())
 }
 
-async fn started_services(connection: &mut Connection, waits: bool) -> Result<Vec<String>, Error> {
+/// Returns the names of the services of which a version has completed a startup.
+async fn started_services(
+    connection: &mut Connection,
+    if_locked: IfLocked,
+) -> Result<Vec<String>, Error> {
     let query = format!(
         "SELECT DISTINCT service FROM {VERSIONS} WHERE has_started = 1 AND service <> '' \
          AND name NOT IN ('{READER}', '{UNRECORDED}') ORDER BY service"
     );
-    column(connection, VERSIONS, &query, waits).await
+    query_values(connection, VERSIONS, &query, if_locked).await
 }
 
 /// Returns the versions of a service that have completed a startup.
@@ -264,18 +303,17 @@ async fn started_versions(
     Ok(versions)
 }
 
-/// Returns the values of a query on a table that may not exist. Unless it `waits`, a table that
-/// stays locked for one attempt has none, because a warning must not stop a command.
-async fn column(
+/// Returns the values of a query on `table`, or none if that doesn't exist.
+async fn query_values(
     connection: &mut Connection,
     table: &str,
     query: &str,
-    waits: bool,
+    if_locked: IfLocked,
 ) -> Result<Vec<String>, Error> {
     const DOING: &str = "reading the recorded time zones";
     let rows = if !store::exists(connection, table).await? {
         Vec::new()
-    } else if waits {
+    } else if if_locked == IfLocked::Wait {
         connection.query(DOING, query).await?
     } else {
         connection.attempt(DOING, query).await?.unwrap_or_default()

@@ -25,11 +25,9 @@ const ROW: &str = "'doudou_backfill'";
 pub(crate) async fn check(replicas: &Replicas) -> Result<(), Error> {
     let invalid = |error| Error::Options(format!("{}: {error}", BACKFILL_REPLICAS.about.name));
     for target in replicas.targets() {
-        Box::pin(Connection::open(target, Waits::default()))
-            .await
-            .map_err(invalid)?
-            .close()
-            .await?;
+        let connection =
+            Box::pin(Connection::open(target, Waits::default())).await.map_err(invalid)?;
+        connection.close().await?;
     }
     Ok(())
 }
@@ -55,14 +53,19 @@ impl<'a> Throttle<'a> {
         doing: &str,
         progress: &mut dyn Progress,
     ) -> Result<(), Error> {
+        if self.replicas.is_empty() {
+            return Ok(());
+        }
+
+        // The replicas must show the previous heartbeat, so they may lag by up to its age.
         let value = match self.beat {
-            _ if self.replicas.is_empty() => return Ok(()),
-            Some((written, _)) if written.elapsed() < HEARTBEAT_INTERVAL => return Ok(()),
+            Some((written_at, _)) if written_at.elapsed() < HEARTBEAT_INTERVAL => return Ok(()),
             Some((_, value)) => value,
             None => beat(primary).await?,
         };
         let query = format!("SELECT 1 FROM {STEPS} WHERE name = {ROW} AND state = '{value}'");
-        let mut report = Instant::now() + HEARTBEAT_INTERVAL;
+
+        let mut report_at = Instant::now() + HEARTBEAT_INTERVAL;
         for (target, connection) in &mut self.replicas {
             while !progress.interrupted() {
                 let cause = match Box::pin(has_row(target, connection, &query)).await {
@@ -70,23 +73,24 @@ impl<'a> Throttle<'a> {
                     Ok(false) => String::new(),
                     Err(error) => format!(" ({error})"),
                 };
-                if Instant::now() >= report {
+
+                if Instant::now() >= report_at {
                     progress.noted(&format!(
                         "{doing}: paused until the replica {target} catches up{cause}"
                     ));
-                    report = Instant::now() + PROGRESS_INTERVAL;
+                    report_at = Instant::now() + PROGRESS_INTERVAL;
                     // Keep the connection to the primary alive while waiting, because the server
                     // closes idle sessions.
                     primary.query(doing, "SELECT 1").await?;
                 }
-                tokio::time::sleep(if cause.is_empty() {
-                    HEARTBEAT_INTERVAL / 10
-                } else {
-                    HEARTBEAT_INTERVAL
-                })
-                .await;
+
+                // A replica that only lags is polled more often than one that fails.
+                let has_failed = !cause.is_empty();
+                let delay = if has_failed { HEARTBEAT_INTERVAL } else { HEARTBEAT_INTERVAL / 10 };
+                tokio::time::sleep(delay).await;
             }
         }
+
         self.beat = Some((Instant::now(), beat(primary).await?));
         Ok(())
     }

@@ -10,8 +10,20 @@ use super::problem::Problem;
 use super::spans::Spans;
 use super::tenants::crosses;
 
-/// A thing that Citus can't do, and the way out.
-type Obstacle = Option<(&'static str, &'static str)>;
+/// A declaration that Citus doesn't support.
+struct Obstacle {
+    /// The end of the error message.
+    reason: &'static str,
+    help: &'static str,
+}
+
+impl Obstacle {
+    /// Returns the error for the declaration at `spans`.
+    fn at(&self, spans: &Spans) -> Problem {
+        let message = format!("with `distribute-tenants`, {}", self.reason);
+        Problem::error(spans.whole, message).help(self.help)
+    }
+}
 
 /// The usual functions whose result differs between calls.
 const VOLATILE: &str =
@@ -20,92 +32,138 @@ const VOLATILE: &str =
 const CLOCKS: &str = "current_date current_time current_timestamp localtime localtimestamp now \
     statement_timestamp transaction_timestamp";
 
+/// Reports the obstacles in all distributed tables.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
-    let mut report = |spans: &Spans, obstacle: Obstacle| {
-        problems.extend(obstacle.map(|(what, help)| {
-            Problem::error(spans.whole, format!("with `distribute-tenants`, {what}")).help(help)
-        }));
-    };
-    for Draft { table, spans, .. } in drafts {
+    for draft in drafts {
+        let Draft { table, spans, .. } = draft;
         if !table.distributes_tenants || table.is_view {
             continue;
         }
-        let has_family = table.partition_by.as_ref().is_some_and(|sql| !sql.is_empty())
-            || table.partition_of.is_some()
-            || !table.inherits.is_empty();
-        report(
-            &spans.table,
-            has_family.then_some((
-                "a table can't be partitioned or inherit",
-                "make it an ordinary table",
-            )),
-        );
+
+        if let Some(obstacle) = of_table(table) {
+            problems.push(obstacle.at(&spans.table));
+        }
         for (column, spans) in table.columns.iter().zip(&spans.columns) {
-            report(spans, of_column(table, column));
+            if let Some(obstacle) = of_column(table, column) {
+                problems.push(obstacle.at(spans));
+            }
         }
-        // The primary key comes first.
-        let keys = spans.keys.iter().skip(table.has_uuid_key().into());
-        for (spans, _) in keys.filter(|_| table.tenant().is_some()) {
-            let help = "add the tenant to its columns; to keep the values unique, also list them in a \
-                        shared table, as the manual's \"Sharding with Citus\" shows";
-            report(spans, crosses(spans).then_some(("a key can't be unique across tenants", help)));
-        }
+        check_keys(draft, problems);
+
         for (key, spans) in table.foreign_keys.iter().zip(&spans.foreign_keys) {
-            // The parser's own copy of a key would repeat its error.
+            // The parser adds a copy with the tenant to some keys. It would repeat their errors.
             let is_copy =
                 table.foreign_keys.iter().any(|plain| table.is_key_with_tenant(key, plain));
-            if !key.is_virtual && !is_copy {
-                report(spans, of_reference(drafts, table, key, spans));
+            if key.is_virtual || is_copy {
+                continue;
+            }
+            if let Some(obstacle) = of_reference(drafts, table, key, spans) {
+                problems.push(obstacle.at(spans));
             }
         }
     }
 }
 
-fn of_column(table: &Table, column: &Column) -> Obstacle {
+/// Reports each key with `across_tenants` in a table that has a tenant.
+fn check_keys(draft: &Draft, problems: &mut Vec<Problem>) {
+    if draft.table.tenant().is_none() {
+        return;
+    }
+    let obstacle = Obstacle {
+        reason: "a key can't be unique across tenants",
+        help: "add the tenant to its columns; to keep the values unique, also list them in a \
+               shared table, as the manual's \"Sharding with Citus\" shows",
+    };
+
+    // A primary key of one UUID is exempt, because no two tenants get the same one by chance. The
+    // primary key is the first of the keys.
+    let exempt_keys = usize::from(draft.table.has_uuid_key());
+    for (spans, _) in draft.spans.keys.iter().skip(exempt_keys) {
+        if crosses(spans) {
+            problems.push(obstacle.at(spans));
+        }
+    }
+}
+
+fn of_table(table: &Table) -> Option<Obstacle> {
+    let is_partitioned = table.partition_by.as_ref().is_some_and(|sql| !sql.is_empty());
+    if is_partitioned || table.partition_of.is_some() || !table.inherits.is_empty() {
+        return Some(Obstacle {
+            reason: "a table can't be partitioned or inherit",
+            help: "make it an ordinary table",
+        });
+    }
+    None
+}
+
+fn of_column(table: &Table, column: &Column) -> Option<Obstacle> {
+    let is_shared = table.tenant().is_none();
     let is_identity = column.auto.is_some_and(|auto| auto != Auto::Serial);
     // An unsigned number gets the next wider column.
     let is_narrow =
         matches!(column.ty, Type::Int { bits, unsigned } if bits < 32 || bits == 32 && !unsigned);
-    if table.tenant().is_some() && is_identity && is_narrow && column.sql_type.is_none() {
-        return Some(("`auto` needs a column of 64 bits", "use `i64`, or `auto = \"serial\"`"));
+    if !is_shared && is_identity && is_narrow && column.sql_type.is_none() {
+        return Some(Obstacle {
+            reason: "`auto` needs a column of 64 bits",
+            help: "use `i64`, or `auto = \"serial\"`",
+        });
     }
-    let code = column
-        .fill
-        .iter()
-        .chain(column.down.iter().map(|(_, sql)| sql))
-        .flat_map(|sql| lexer::code(sql, Syntax::COMMON));
-    let words: Vec<_> = code.filter_map(|token| token.name()).collect();
-    let has = |list: &str| list.split(' ').any(|listed| words.iter().any(|word| word == listed));
-    // The trigger of a shared table runs on each of its copies.
-    if has(VOLATILE) || table.tenant().is_none() && has(CLOCKS) {
-        return Some((
-            "this `fill` or `down` would give other values on each node",
-            "use a literal, or set the values in a step of the release",
-        ));
+
+    let words = words_of_fill_and_down(column);
+    // The trigger of a shared table runs on each of its copies, so even a clock differs there.
+    if has_any(&words, VOLATILE) || (is_shared && has_any(&words, CLOCKS)) {
+        return Some(Obstacle {
+            reason: "this `fill` or `down` would give other values on each node",
+            help: "use a literal, or set the values in a step of the release",
+        });
     }
     // A trigger on a shard can't read other tables.
-    has("select").then_some((
-        "a `fill` or a `down` can't have a subquery",
-        "remove it if its backfill is finished, or set the values in a step of the release",
-    ))
+    if has_any(&words, "select") {
+        return Some(Obstacle {
+            reason: "a `fill` or a `down` can't have a subquery",
+            help: "remove it if its backfill is finished, or set the values in a step of the release",
+        });
+    }
+    None
 }
 
-fn of_reference(drafts: &[Draft], table: &Table, key: &ForeignKey, spans: &Spans) -> Obstacle {
+/// Returns the names and keywords in the SQL of a column's `fill` and `down`, in lower case.
+fn words_of_fill_and_down(column: &Column) -> Vec<String> {
+    let expressions = column.fill.iter().chain(column.down.iter().map(|(_, sql)| sql));
+    let tokens = expressions.flat_map(|sql| lexer::code(sql, Syntax::COMMON));
+    tokens.filter_map(|token| token.name()).collect()
+}
+
+/// Whether one of `words` is in `list`, whose entries are separated by spaces.
+fn has_any(words: &[String], list: &str) -> bool {
+    list.split(' ').any(|listed| words.iter().any(|word| word == listed))
+}
+
+fn of_reference(
+    drafts: &[Draft],
+    table: &Table,
+    key: &ForeignKey,
+    spans: &Spans,
+) -> Option<Obstacle> {
     let parent = drafts.iter().find(|draft| draft.table.full_name() == key.parent);
     let leads_to_tenant = parent.is_some_and(|parent| parent.table.tenant().is_some());
     if leads_to_tenant && (table.tenant().is_none() || crosses(spans)) {
-        return Some((
-            "only rows of the same tenant can refer to a tenant's row",
-            "keep the column without `references`, or give both rows one tenant",
-        ));
+        return Some(Obstacle {
+            reason: "only rows of the same tenant can refer to a tenant's row",
+            help: "keep the column without `references`, or give both rows one tenant",
+        });
     }
-    let has_tenant =
+
+    // A key between two tables with tenants gets the tenant column, even if it doesn't name it.
+    let includes_tenant =
         leads_to_tenant || table.tenant().is_some_and(|tenant| key.columns.contains(&tenant.name));
-    let sets = |action| matches!(action, Some(Action::SetNull | Action::SetDefault));
-    let assigns =
-        sets(key.on_delete) || sets(key.on_update) || key.on_update == Some(Action::Cascade);
-    (has_tenant && assigns).then_some((
-        "the action of this reference can't assign a value",
-        "use `on_delete = \"cascade\"`, or remove the action and update the rows in your code",
-    ))
+    let assigns_value = matches!(key.on_delete, Some(Action::SetNull | Action::SetDefault))
+        || matches!(key.on_update, Some(Action::SetNull | Action::SetDefault | Action::Cascade));
+    if includes_tenant && assigns_value {
+        return Some(Obstacle {
+            reason: "the action of this reference can't assign a value",
+            help: "use `on_delete = \"cascade\"`, or remove the action and update the rows in your code",
+        });
+    }
+    None
 }

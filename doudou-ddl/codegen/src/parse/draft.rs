@@ -90,17 +90,34 @@ pub(super) fn locate_findings(
     findings: Vec<Finding>,
     drafts: &[Draft],
 ) -> impl Iterator<Item = Problem> {
-    let span = |place: Place| drafts[place.table].spans.of(place);
-    let is_own =
-        |finding: &Finding| finding.misses_key_of.is_none_or(|at| drafts[at].gaps == Gaps::None);
-    findings.into_iter().filter(is_own).map(move |finding| {
-        let whole = span(finding.place);
-        let place = finding.within.map_or(whole, |range| whole.part(range));
-        let new = if finding.is_warning { Problem::warning } else { Problem::error };
-        let mut problem = new(place, finding.message).label(finding.label);
-        if let Some((other, label)) = finding.also {
-            problem = problem.also(span(other), label);
-        }
-        finding.help.into_iter().fold(problem, Problem::help)
-    })
+    // If a table has an unreadable attribute, that may have declared the key that is missed.
+    let is_consequence = move |finding: &Finding| {
+        finding.misses_key_of.is_some_and(|at| drafts[at].gaps != Gaps::None)
+    };
+    findings
+        .into_iter()
+        .filter(move |finding| !is_consequence(finding))
+        .map(move |finding| locate_finding(finding, drafts))
+}
+
+fn locate_finding(finding: Finding, drafts: &[Draft]) -> Problem {
+    let span_of = |place: Place| drafts[place.table].spans.of(place);
+    let mut span = span_of(finding.place);
+    if let Some(range) = finding.within {
+        span = span.part(range);
+    }
+
+    let mut problem = if finding.is_warning {
+        Problem::warning(span, finding.message)
+    } else {
+        Problem::error(span, finding.message)
+    };
+    problem = problem.label(finding.label);
+    if let Some((other, label)) = finding.also {
+        problem = problem.also(span_of(other), label);
+    }
+    if let Some(help) = finding.help {
+        problem = problem.help(help);
+    }
+    problem
 }

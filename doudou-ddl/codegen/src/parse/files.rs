@@ -43,38 +43,57 @@ pub(super) fn read(
     domain: &Path,
     syntax: Syntax,
 ) -> Result<(Modules, BTreeMap<ItemId, Definition>), ParseError> {
-    let whole = std::path::absolute(domain).map_err(|source| unreadable(domain, source))?;
-    let root = root_file(&whole);
-    let folder = Some(&whole).filter(|path| path.is_dir());
-    if root.is_none() && folder.is_none() {
+    let absolute = std::path::absolute(domain).map_err(|source| unreadable(domain, source))?;
+    let root = root_file(&absolute);
+    let is_folder = absolute.is_dir();
+    if root.is_none() && !is_folder {
         return Err(ParseError::NotFound { path: domain.to_owned() });
     }
-    let place = Location::of(&whole);
+
+    let place = Location::of(&absolute);
     let mut modules = Modules::new(Sources::new(&place.package), &place.crate_dir);
     modules.configure_for_tables(&place.package);
-    let files = folder.map_or(Ok(Vec::new()), |folder| rust_files(folder))?;
+
+    // The module tree is loaded file by file, so their texts are read in parallel beforehand.
+    let files = if is_folder { rust_files(&absolute)? } else { Vec::new() };
     let prefetched = parallel::map(&files, |file| modules.sources.prefetch(file));
     modules.sources.add_prefetched(prefetched.into_iter().flatten());
     if syntax == Syntax::Discard {
         modules.defer();
     }
-    let mut read = HashSet::new();
-    let mut count = 0;
-    for file in if root.is_some() { root.as_slice() } else { &files } {
-        if !read.contains(file) {
-            load(&mut modules, &place, file)?;
-        }
-        // Reading a file also reads its submodules.
-        while let Some(path) = modules.sources.path(count) {
-            read.insert(path.to_owned());
-            count += 1;
-        }
-    }
+
+    // Without a root file, each file of the folder is a module, declared or not.
+    let starting_files = if root.is_some() { root.as_slice() } else { files.as_slice() };
+    let loaded = load_all(&mut modules, &place, starting_files)?;
     let definitions = definitions(&mut modules);
+
+    // In an incomplete tree, a `mod` declaration may be in the part that couldn't be read.
     if !modules.broken {
-        warn_of_unreached(&mut modules, files.iter().filter(|file| !read.contains(*file)));
+        warn_of_unreached(&mut modules, files.iter().filter(|file| !loaded.contains(*file)));
     }
     Ok((modules, definitions))
+}
+
+/// Loads each of `files` that isn't a submodule of an earlier one. Returns the paths of all loaded
+/// files, including those of submodules.
+fn load_all(
+    modules: &mut Modules,
+    place: &Location,
+    files: &[PathBuf],
+) -> Result<HashSet<PathBuf>, ParseError> {
+    let mut loaded = HashSet::new();
+    let mut next_source = 0;
+    for file in files {
+        if !loaded.contains(file) {
+            load(modules, place, file)?;
+        }
+        // Loading a file also loads its submodules, which get the following numbers.
+        while let Some(path) = modules.sources.path(next_source) {
+            loaded.insert(path.to_owned());
+            next_source += 1;
+        }
+    }
+    Ok(loaded)
 }
 
 /// Parses the deferred files, and returns the definitions of all modules.
@@ -163,7 +182,9 @@ fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
         let is_folder = kind.is_dir() || kind.is_symlink() && entry.path().is_dir();
         entries.push((is_folder, name != "mod.rs", name));
     }
+    // `false` sorts first, so the order is `mod.rs`, the other files by name, and then the folders.
     entries.sort();
+
     let mut files = Vec::new();
     for (is_folder, _, name) in entries {
         let path = folder.join(name);

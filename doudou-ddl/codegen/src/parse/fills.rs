@@ -11,26 +11,30 @@ use doudou_model::lexer::{self, Syntax, Token, is_at};
 use super::draft::Draft;
 use super::problem::Problem;
 
-/// Warns of each `fill` that has such a name, or that counts bytes with `length`.
+/// Warns of each `fill` that counts bytes with `length`, or has a [`ShadowedName`].
 pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     for Draft { table, spans, .. } in drafts {
         for (column, spans) in table.columns.iter().zip(&spans.columns) {
             let Some(sql) = &column.fill else { continue };
-            if let Some(token) = find_length(sql, table).filter(|_| kind.length_counts_bytes()) {
+            let place = spans.of("fill");
+
+            if kind.length_counts_bytes()
+                && let Some(token) = find_length(sql, table)
+            {
                 let message = "on MySQL and MariaDB, `length` counts bytes, which gives 9 for three \
                                Chinese characters";
-                problems.push(
-                    Problem::warning(spans.of("fill").part(token.range()), message)
-                        .help("write `char_length`, or `octet_length` if you mean bytes"),
-                );
+                let help = "write `char_length`, or `octet_length` if you mean bytes";
+                problems.push(Problem::warning(place.part(token.range()), message).help(help));
             }
-            let Some((token, name, inner)) = find_shadowed(sql, table, drafts) else { continue };
-            let message = format!(
-                "`{name}` in this `fill` is a column of the subquery's table `{}`; write \
-                 `{}.{name}` for the backfilled row, or qualify it with that table or its alias",
-                inner.name, table.name
-            );
-            problems.push(Problem::warning(spans.of("fill").part(token.range()), message));
+
+            if let Some(ShadowedName { token, name, inner }) = find_shadowed(sql, table, drafts) {
+                let message = format!(
+                    "`{name}` in this `fill` is a column of the subquery's table `{}`; write \
+                     `{}.{name}` for the backfilled row, or qualify it with that table or its alias",
+                    inner.name, table.name
+                );
+                problems.push(Problem::warning(place.part(token.range()), message));
+            }
         }
     }
 }
@@ -38,62 +42,105 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
 /// Returns the first call of `length` whose argument isn't a field of bytes.
 fn find_length<'a>(sql: &'a str, own: &Table) -> Option<Token<'a>> {
     let tokens: Vec<_> = lexer::code(sql, Syntax::COMMON).collect();
-    let is_bytes = |name: String| {
-        own.columns.iter().any(|field| field.ty == Type::Bytes && same_name(&field.name, &name))
-    };
-    let mut calls = tokens.windows(3).filter(|call| call[0].is("length") && call[1].is("("));
-    calls.find(|call| !call[2].name().is_some_and(is_bytes)).map(|call| call[0])
+    for window in tokens.windows(3) {
+        let [function, bracket, argument] = window else { continue };
+        if !function.is("length") || !bracket.is("(") {
+            continue;
+        }
+        if !argument.name().is_some_and(|name| is_bytes_column(own, &name)) {
+            return Some(*function);
+        }
+    }
+    None
 }
 
-/// Returns the first bare name in a subquery that both `own` and a table of that subquery have: its
-/// token, its column's name, and that table.
+fn is_bytes_column(table: &Table, name: &str) -> bool {
+    table.columns.iter().any(|column| column.ty == Type::Bytes && same_name(&column.name, name))
+}
+
+/// A bare name in a subquery that is a column of both the backfilled table and a table of that
+/// subquery.
+struct ShadowedName<'a> {
+    token: Token<'a>,
+    /// The column's name in the backfilled table.
+    name: &'a str,
+    /// The subquery's table, in which SQL resolves the name.
+    inner: &'a Table,
+}
+
+/// Returns the first shadowed name in a `fill` of the table `own`.
 fn find_shadowed<'a>(
     sql: &'a str,
     own: &'a Table,
     drafts: &'a [Draft],
-) -> Option<(Token<'a>, &'a str, &'a Table)> {
+) -> Option<ShadowedName<'a>> {
     let tokens: Vec<_> = lexer::code(sql, Syntax::COMMON).collect();
-    (0..tokens.len()).filter(|at| is_at(&tokens, *at, "select")).find_map(|start| {
-        let (names, sources) = read_subquery(&tokens[start..]);
-        let tables: Vec<_> = sources.iter().filter_map(|name| find_table(name, drafts)).collect();
-        names.into_iter().find_map(|token| {
-            let name = find_column(own, &token.name()?)?;
-            let inner = tables.iter().find(|table| find_column(table, name).is_some())?;
-            Some((token, name, *inner))
-        })
-    })
+    for (start, first) in tokens.iter().enumerate() {
+        if !first.is("select") {
+            continue;
+        }
+        let subquery = read_subquery(&tokens[start..]);
+        let tables: Vec<&Table> =
+            subquery.tables.iter().filter_map(|name| find_table(name, drafts)).collect();
+
+        for token in subquery.bare_names {
+            let Some(name) = token.name().and_then(|name| find_column(own, &name)) else {
+                continue;
+            };
+            if let Some(&inner) = tables.iter().find(|table| find_column(table, name).is_some()) {
+                return Some(ShadowedName { token, name, inner });
+            }
+        }
+    }
+    None
 }
 
-/// Reads the `SELECT` that `tokens` begins with. Returns the tokens that may be bare names of
-/// columns, also in nested subqueries, and the names of its own tables.
-fn read_subquery<'a>(tokens: &[Token<'a>]) -> (Vec<Token<'a>>, Vec<String>) {
-    let mut names = Vec::new();
-    let mut sources = Vec::new();
+/// The names in a `SELECT`.
+struct Subquery<'a> {
+    /// The tokens that may be bare names of columns, also in nested subqueries.
+    bare_names: Vec<Token<'a>>,
+    /// The names of the tables in its own `FROM`.
+    tables: Vec<String>,
+}
+
+/// Reads the `SELECT` that `tokens` begins with.
+fn read_subquery<'a>(tokens: &[Token<'a>]) -> Subquery<'a> {
+    let mut subquery = Subquery { bare_names: Vec::new(), tables: Vec::new() };
     let mut depth = 0;
     let mut is_in_from = false;
     let mut is_in_using = false;
     for (at, token) in tokens.iter().enumerate().skip(1) {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-        if depth < 0 || depth == 0 && token.is("select") {
+        // The subquery ends at its closing bracket, or at the next `SELECT` of a `UNION`.
+        if depth < 0 || (depth == 0 && token.is("select")) {
             break;
         }
         if depth == 0 && token.is("from where group order") {
             is_in_from = token.is("from");
         }
-        is_in_using = token.is("using") || is_in_using && !token.is(")");
+        // The names in `USING (…)` can only be columns of the joined tables.
+        if token.is("using") {
+            is_in_using = true;
+        } else if token.is(")") {
+            is_in_using = false;
+        }
+
         let is_qualifier = is_at(tokens, at + 1, ".");
         if depth == 0 && is_in_from && is_at(tokens, at - 1, "from join ,") {
+            // In `schema.table`, the table follows the dot.
             let table = if is_qualifier { tokens.get(at + 2) } else { Some(token) };
-            sources.extend(table.and_then(Token::name));
-        } else if !(is_in_using
-            || is_qualifier
-            || is_at(tokens, at + 1, "( by")
-            || is_at(tokens, at - 1, ". : as"))
+            subquery.tables.extend(table.and_then(Token::name));
+            continue;
+        }
+
+        let is_function_or_clause = is_at(tokens, at + 1, "( by");
+        let is_qualified_or_alias_or_type = is_at(tokens, at - 1, ". : as");
+        if !(is_in_using || is_qualifier || is_function_or_clause || is_qualified_or_alias_or_type)
         {
-            names.push(*token);
+            subquery.bare_names.push(*token);
         }
     }
-    (names, sources)
+    subquery
 }
 
 /// Finds a table by its name in SQL. That name may have a prefix which the build doesn't know.

@@ -22,6 +22,13 @@ pub(super) struct IndexSyntax {
     pub(super) include: Vec<Declared<String>>,
 }
 
+/// The position of an index attribute.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Site {
+    Field,
+    Struct,
+}
+
 /// The options that describe the key part of a field.
 const OF_PART: &[&str] =
     &["order", "asc", "desc", "prefix", "collation", "ops", "nulls_first", "nulls_last"];
@@ -55,7 +62,7 @@ impl IndexSyntax {
             Value::List(group) => {
                 let module = item.place.module;
                 for option in super::syntax::items(module, group.stream(), problems) {
-                    index.read_option(item, &option, true, problems);
+                    index.read_option(item, &option, Site::Field, problems);
                 }
             }
             Value::Assigned(_) if kind != IndexKind::Primary => {
@@ -74,21 +81,24 @@ impl IndexSyntax {
         let Some(declared) = item.text(problems) else { return };
         let mut words = declared.value.split(',').map(str::trim);
         let name = words.next().unwrap_or_default().to_owned();
+        let order = words.next().map(str::parse::<u32>);
+        let sort = words.next();
+        let has_extra_word = words.next().is_some();
+
         self.spans.set("name", declared.place);
         self.index.is_named = !name.is_empty();
         self.index.name = name;
-        let order = words.next().map(str::parse);
-        let sort = words.next();
         if let Some(Ok(order)) = order {
             self.order = order;
         }
-        for part in &mut self.parts {
-            part.part.descending = sort.is_some_and(|sort| sort.eq_ignore_ascii_case("desc"));
+        let is_descending = sort.is_some_and(|sort| sort.eq_ignore_ascii_case("desc"));
+        for syntax in &mut self.parts {
+            syntax.part.descending = is_descending;
         }
-        let sort_is_known = sort.is_none_or(|sort| {
-            sort.eq_ignore_ascii_case("asc") || sort.eq_ignore_ascii_case("desc")
-        });
-        if matches!(order, Some(Err(_))) || !sort_is_known || words.next().is_some() {
+
+        let is_sort_known =
+            is_descending || sort.is_none_or(|sort| sort.eq_ignore_ascii_case("asc"));
+        if matches!(order, Some(Err(_))) || !is_sort_known || has_extra_word {
             problems.push(
                 Problem::error(declared.place, "this isn't `name,order,asc|desc`")
                     .help(format!("write `{}(name = \"x\", order = 2, desc)`", item.name)),
@@ -113,20 +123,24 @@ impl IndexSyntax {
             problems.push(Problem::error(item.place, message).help(example));
             return None;
         };
+
         let pieces = split(group.stream());
-        let is_columns = |piece: &Vec<_>| matches!(&piece[..], [TokenTree::Ident(piece), TokenTree::Group(_)] if piece == "columns");
-        let has_list = pieces.iter().any(is_columns);
+        let lists_columns_directly =
+            kind == IndexKind::Primary && !pieces.iter().any(|piece| is_column_list(piece));
         for piece in pieces {
-            let direct = kind == IndexKind::Primary && !has_list && !is_option(&piece);
-            match self::item(module, piece.clone()) {
-                _ if direct => index.parts.extend(key_part::read(module, &piece, problems)),
-                Ok(option) => index.read_option(item, &option, false, problems),
+            if lists_columns_directly && !is_option(&piece) {
+                index.parts.extend(key_part::read(module, &piece, problems));
+                continue;
+            }
+            match self::item(module, piece) {
+                Ok(option) => index.read_option(item, &option, Site::Struct, problems),
                 Err(place) => problems.push(
                     Problem::error(place, format!("`{}` takes options here", item.name))
                         .help(example.clone()),
                 ),
             }
         }
+
         if index.parts.is_empty() {
             let message = format!("`{}` has no columns", item.name);
             problems.push(Problem::error(item.place, message).help(example));
@@ -135,13 +149,9 @@ impl IndexSyntax {
         Some(index)
     }
 
-    fn read_option(
-        &mut self,
-        item: &Item,
-        option: &Item,
-        on_field: bool,
-        problems: &mut Vec<Problem>,
-    ) {
+    /// Applies one option of the index that `item` declares, or reports that it is invalid there.
+    fn read_option(&mut self, item: &Item, option: &Item, site: Site, problems: &mut Vec<Problem>) {
+        let on_field = site == Site::Field;
         let index = &mut self.index;
         self.spans.record(option);
         match &*option.name {
@@ -209,6 +219,11 @@ pub(super) fn defer(deferral: &mut Deferral, option: &Item, problems: &mut Vec<P
         *deferral =
             if option.name == "deferred" { Deferral::Deferred } else { Deferral::Deferrable };
     }
+}
+
+/// Whether the tokens are `columns(…)`.
+fn is_column_list(piece: &[TokenTree]) -> bool {
+    matches!(piece, [TokenTree::Ident(name), TokenTree::Group(_)] if name == "columns")
 }
 
 /// Whether the tokens are an option such as `comment = …`. A single word, even

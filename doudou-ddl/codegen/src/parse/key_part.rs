@@ -30,7 +30,8 @@ impl PartSyntax {
             "ops" => part.ops = option.string(problems),
             "nulls_first" => part.nulls = option.flag(problems).then_some(Nulls::First),
             "nulls_last" => part.nulls = option.flag(problems).then_some(Nulls::Last),
-            order => part.descending = option.flag(problems) && order == "desc",
+            // Callers pass only known options, so this is `asc` or `desc`.
+            direction => part.descending = option.flag(problems) && direction == "desc",
         }
     }
 }
@@ -43,38 +44,28 @@ pub(super) fn read(
 ) -> Option<PartSyntax> {
     let place = extent(module, piece, SourceSpan::new(module, proc_macro2::Span::call_site()));
     let mut spans = Spans::new(place);
-    let key = match piece {
-        [TokenTree::Ident(name), equals, rest @ ..] if name == "expr" && is_equals(equals) => {
-            rest.split_at_checked(1).and_then(|(sql, rest)| {
-                let sql = text(module, sql)?;
-                spans.set("expr", sql.place);
-                Some((IndexKey::Expression(sql.value), rest))
-            })
-        }
-        [TokenTree::Ident(name), rest @ ..] => Some((IndexKey::Column(ident_text(name)), rest)),
-        [_, rest @ ..] => {
-            text(module, &piece[..1]).map(|name| (IndexKey::Column(name.value), rest))
-        }
-        [] => None,
-    };
-    let Some((key, mut rest)) = key else {
+    let Some((key, mut rest)) = split_key(module, piece, &mut spans) else {
         problems.push(unexpected(place));
         return None;
     };
-    let mut read = PartSyntax { part: IndexPart::new(key), spans };
+    let mut syntax = PartSyntax { part: IndexPart::new(key), spans };
+
+    // The length of a prefix directly follows the key, as in `b(10)`.
     if let [TokenTree::Group(group), others @ ..] = rest
         && group.delimiter() == Delimiter::Parenthesis
     {
-        read.part.prefix = group.stream().to_string().parse().ok();
+        syntax.part.prefix = group.stream().to_string().parse().ok();
         rest = others;
-        if read.part.prefix.is_none() {
+        if syntax.part.prefix.is_none() {
             problems.push(unexpected(SourceSpan::new(module, group.span())));
         }
     }
+
+    // No commas separate the options. Each is one word, or the three tokens `name = value`.
     while !rest.is_empty() {
         let length = if rest.get(1).is_some_and(is_equals) { rest.len().min(3) } else { 1 };
         match item(module, rest[..length].to_vec()) {
-            Ok(option) if WORDS.contains(&&*option.name) => read.read_option(&option, problems),
+            Ok(option) if WORDS.contains(&&*option.name) => syntax.read_option(&option, problems),
             _ => {
                 problems.push(unexpected(extent(module, rest, place)));
                 break;
@@ -82,7 +73,30 @@ pub(super) fn read(
         }
         rest = &rest[length..];
     }
-    Some(read)
+    Some(syntax)
+}
+
+/// Reads the column or the expression that a key part begins with, and also returns the remaining
+/// tokens. The span of an expression is added to `spans`.
+fn split_key<'a>(
+    module: ModuleId,
+    piece: &'a [TokenTree],
+    spans: &mut Spans,
+) -> Option<(IndexKey, &'a [TokenTree])> {
+    match piece {
+        [TokenTree::Ident(name), equals, value @ ..] if name == "expr" && is_equals(equals) => {
+            let (literal, rest) = value.split_at_checked(1)?;
+            let sql = text(module, literal)?;
+            spans.set("expr", sql.place);
+            Some((IndexKey::Expression(sql.value), rest))
+        }
+        [TokenTree::Ident(name), rest @ ..] => Some((IndexKey::Column(ident_text(name)), rest)),
+        [_, rest @ ..] => {
+            let quoted_name = text(module, &piece[..1])?;
+            Some((IndexKey::Column(quoted_name.value), rest))
+        }
+        [] => None,
+    }
 }
 
 fn is_equals(token: &TokenTree) -> bool {
@@ -99,6 +113,7 @@ pub(super) fn names(option: &Item, problems: &mut Vec<Problem>) -> Vec<Declared<
     names_of(option.place.module, option.list("a, b", problems), problems)
 }
 
+/// Reads a column name from each piece. An expression, or a name with options, is reported.
 pub(super) fn names_of(
     module: ModuleId,
     pieces: Vec<Vec<TokenTree>>,

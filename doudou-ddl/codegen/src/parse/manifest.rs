@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use doudou_build::Diagnostic;
 use doudou_build::syntax::{
     self, Lints, Modules, dependency_features, dependency_names, package_settings,
 };
+use doudou_build::{Diagnostic, Span};
 use doudou_model::Kind;
 use doudou_model::mysql::model::Mapping;
 
@@ -154,34 +154,60 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
         return;
     }
     modules.diagnostics.extend(syntax::check_edition(&package, &mut modules.sources));
+
     for (key, value) in package_settings(&package) {
-        let span = modules.sources.setting(&package, &key);
-        let Some(span) = span.filter(|_| !syntax::is_edition_key(&key)) else { continue };
-        modules.diagnostics.push(match (&*key, &*value) {
-            (IGNORE_TABLES | EXTERNAL_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ','])
-                || key == EXTERNAL_TABLES && matches!(&*value, "true" | "false") => {
-                Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
-                    .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
-            }
-            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false")
-            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON | IMPORT_TOKEN_HEADER, _) => continue,
-            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
-                .with_help("write `true` or `false`"),
-            // After a mere warning, `--prune` would drop the tables.
-            _ if key.starts_with("ignore") && key.contains("table") => {
-                Diagnostic::error(format!("unknown setting `{key}`"), span, "")
-                    .with_help(format!("write `{IGNORE_TABLES}`"))
-            }
-            // After a mere warning, a sync would alter them.
-            _ if key.starts_with("extern") && key.contains("table") => {
-                Diagnostic::error(format!("unknown setting `{key}`"), span, "")
-                    .with_help(format!("write `{EXTERNAL_TABLES}`"))
-            }
-            _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, `{IMPORT_JACKSON}`, `{IMPORT_TOKEN_HEADER}` and `{WIDE_COLUMNS}`"),
-                span,
-                "",
-            ),
-        });
+        let Some(span) = modules.sources.setting(&package, &key) else { continue };
+        // `check_edition` has covered these keys.
+        if !syntax::is_edition_key(&key) {
+            modules.diagnostics.extend(check_setting(&key, &value, span));
+        }
     }
+}
+
+/// Returns the error or the warning for a setting, if it has one. A list is checked item by item.
+fn check_setting(key: &str, value: &str, span: Span) -> Option<Diagnostic> {
+    let is_bool = matches!(value, "true" | "false");
+    match key {
+        WIDE_COLUMNS | DISTRIBUTE_TENANTS => {
+            if is_bool {
+                return None;
+            }
+            let error = Diagnostic::error(format!("`{key}` is `{value}`"), span, "");
+            Some(error.with_help("write `true` or `false`"))
+        }
+        IGNORE_TABLES | EXTERNAL_TABLES => {
+            // These characters suggest `LIKE`, a regular expression, or several names in one text.
+            let has_other_syntax = value.contains(['%', '?', '^', '|', '[', ',']);
+            if has_other_syntax || (key == EXTERNAL_TABLES && is_bool) {
+                let message = format!("`{value}` is no pattern for `{key}`");
+                let help = "write a list of names in which `*` stands for any text: `[\"old_*\"]`";
+                return Some(Diagnostic::error(message, span, "").with_help(help));
+            }
+            None
+        }
+        // The commands that read these settings check them.
+        CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON | IMPORT_TOKEN_HEADER => None,
+        _ => Some(unknown_setting(key, span)),
+    }
+}
+
+/// Reports an unknown key. That is a warning, unless the key resembles one that protects tables.
+fn unknown_setting(key: &str, span: Span) -> Diagnostic {
+    let message = format!("unknown setting `{key}`");
+    // After a mere warning, `--prune` would drop the tables.
+    if key.starts_with("ignore") && key.contains("table") {
+        return Diagnostic::error(message, span, "").with_help(format!("write `{IGNORE_TABLES}`"));
+    }
+    // After a mere warning, a sync would alter them.
+    if key.starts_with("extern") && key.contains("table") {
+        return Diagnostic::error(message, span, "")
+            .with_help(format!("write `{EXTERNAL_TABLES}`"));
+    }
+
+    let message = format!(
+        "{message}: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, \
+         `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, \
+         `{IMPORT_JACKSON}`, `{IMPORT_TOKEN_HEADER}` and `{WIDE_COLUMNS}`"
+    );
+    Diagnostic::warning(message, span, "")
 }

@@ -28,15 +28,21 @@ impl SourceSpan {
         Self { within: Some((range.start as u32, range.end as u32)), ..self }
     }
 
+    /// Resolves the span to bytes of its file. If the meant part of a literal can't be found, this is
+    /// the whole literal.
     pub(super) fn locate(self, modules: &Modules) -> Span {
         let span = modules.sources.span(modules.file(self.module), self.ends);
         let Some((start, end)) = self.within else { return span };
         let source = modules.sources.text(modules.file(self.module));
         let Some(literal) = source.get(span.range()) else { return span };
         // Escapes shift the offsets, so the whole literal is underlined.
-        let Some(quote) = literal.find('"').filter(|_| !literal.contains('\\')) else {
+        if literal.contains('\\') {
             return span;
-        };
+        }
+
+        // The offsets count from the opening quote, which follows the `r#` of a raw string. An empty
+        // range is widened to one byte.
+        let Some(quote) = literal.find('"') else { return span };
         let end = quote + 1 + end.max(start + 1) as usize;
         let start = quote + 1 + start as usize;
         if literal.is_char_boundary(start) && literal.is_char_boundary(end) {

@@ -88,11 +88,16 @@ impl Reader {
         ids.into_iter().filter_map(|id| Some((id, self.table(id)?))).collect()
     }
 
+    /// Returns the struct of an item if it derives `Table` and has no `skip`. Reports a struct that
+    /// derives `Table` but can't be one.
     fn table(&mut self, id: ItemId) -> Option<Arc<Struct>> {
         let definition = self.definition(id)?;
         let refusal = definition.body.as_mut()?.refusal.take();
         let derives = std::mem::take(&mut definition.table_derives);
-        derives.iter().find(|path| self.is_ours(id.0, path))?;
+        if !derives.iter().any(|path| self.is_ours(id.0, path)) {
+            return None;
+        }
+
         if let Some(refusal) = refusal {
             self.problems.push(refusal);
             self.reported.insert(id);
@@ -104,38 +109,60 @@ impl Reader {
     /// Whether a derive is the `Table` of doudou-ddl.
     fn is_ours(&mut self, module: ModuleId, path: &[String]) -> bool {
         let is_table = |path: &[String]| path.last().is_some_and(|last| last == "Table");
-        match self.modules.resolve(module, path) {
-            Some(Resolved::Extern(full)) if !is_table(&full) => false,
-            Some(Resolved::Extern(full)) => {
-                full.len() == 1
-                    || full.first().is_some_and(|name| {
-                        name.starts_with("doudou") || self.derive_crates.contains(name)
-                    })
+        let Some(Resolved::Extern(full)) = self.modules.resolve(module, path) else {
+            return is_table(path);
+        };
+        if !is_table(&full) {
+            return false;
+        }
+        match &full[..] {
+            // A bare `Table` may come from a glob import, so its crate is unknown.
+            [_] => true,
+            [crate_name, ..] => {
+                crate_name.starts_with("doudou") || self.derive_crates.contains(crate_name)
             }
-            _ => is_table(path),
+            [] => false,
         }
     }
 
     /// Returns the definition of an item. Items outside the domain are read at their first use.
     pub(super) fn definition(&mut self, id: ItemId) -> Option<&mut Definition> {
-        Some(match self.definitions.entry(id) {
-            Entry::Occupied(known) => known.into_mut(),
+        match self.definitions.entry(id) {
+            Entry::Occupied(known) => Some(known.into_mut()),
             Entry::Vacant(new) => {
-                new.insert(definition::read(id.0, self.modules.items(id.0).get(id.1)?)?)
+                let (module, index) = id;
+                let item = self.modules.items(module).get(index)?;
+                Some(new.insert(definition::read(module, item)?))
             }
-        })
+        }
     }
 
     /// Returns the resolved struct of an item. The result is cached.
     pub(super) fn structure(&mut self, id: ItemId) -> Option<Arc<Struct>> {
         let definition = self.definition(id)?;
+        // The first call takes the body, so that its problems are reported only once.
         let Some(body) = definition.body.take() else { return self.structs.get(&id).cloned() };
         let ident = definition.ident.clone();
-        let Body { place, settings, members, problems, .. } = *body;
-        let gaps = if problems.is_empty() { Gaps::None } else { Gaps::Keys };
+        let Body { place, settings, members: unresolved, problems, .. } = *body;
+        let mut gaps = if problems.is_empty() { Gaps::None } else { Gaps::Keys };
         self.problems.extend(problems);
-        let declared = members.len();
-        let members = members.into_iter().filter_map(|member| match member {
+
+        let mut members = Vec::with_capacity(unresolved.len());
+        for member in unresolved {
+            match self.resolve_member(member) {
+                Some(member) => members.push(member),
+                None => gaps = Gaps::Columns,
+            }
+        }
+
+        let structure = Arc::new(Struct { ident, place, settings, members, gaps });
+        self.structs.insert(id, Arc::clone(&structure));
+        Some(structure)
+    }
+
+    /// Resolves the names in a field's type. Returns `None` if its embedded struct isn't found.
+    fn resolve_member(&mut self, member: MemberSyntax) -> Option<Member> {
+        match member {
             MemberSyntax::Column(field) => Some(Member::Column(field)),
             MemberSyntax::Embed(path, place) => Some(Member::Embed(self.embedded(&path)?, place)),
             MemberSyntax::Unresolved(mut field, ty) => {
@@ -143,11 +170,6 @@ impl Reader {
                 field.finish(rust, &mut self.problems);
                 Some(Member::Column(field))
             }
-        });
-        let members: Vec<Member> = members.collect();
-        let gaps = if members.len() < declared { Gaps::Columns } else { gaps };
-        let read = Arc::new(Struct { ident, place, settings, members, gaps });
-        self.structs.insert(id, Arc::clone(&read));
-        Some(read)
+        }
     }
 }

@@ -35,12 +35,20 @@ pub(super) enum Target {
 
 impl ReferenceSyntax {
     fn new(place: SourceSpan, target: Target) -> Self {
+        let target_place = match &target {
+            Target::Struct(path) => path.place,
+            Target::Table(name) => name.place,
+        };
         let mut spans = Spans::new(place);
-        let (Target::Struct(Declared { place, .. }) | Target::Table(Declared { place, .. })) =
-            &target;
-        spans.set("references", *place);
-        let [columns, references, on_delete_sets] = Default::default();
-        Self { key: ForeignKey::default(), spans, columns, target, references, on_delete_sets }
+        spans.set("references", target_place);
+        Self {
+            key: ForeignKey::default(),
+            spans,
+            columns: Vec::new(),
+            target,
+            references: Vec::new(),
+            on_delete_sets: Vec::new(),
+        }
     }
 
     /// Reads `references(Dept.id, on_delete = "cascade")`.
@@ -77,6 +85,8 @@ impl ReferenceSyntax {
             item.refuse("takes its options in brackets", HELP, problems);
             return None;
         };
+
+        // The other options can be applied only after the table is known.
         let mut table = None;
         let mut column = None;
         let mut rest = Vec::new();
@@ -91,10 +101,12 @@ impl ReferenceSyntax {
             item.refuse("names no table", HELP, problems);
             return None;
         };
-        let id = Declared { value: "id".to_owned(), place: table.place };
+
+        let default_column = Declared { value: "id".to_owned(), place: table.place };
         let mut reference = Self::new(item.place, Target::Table(table));
-        reference.references.push(column.unwrap_or(id));
+        reference.references.push(column.unwrap_or(default_column));
         for option in rest {
+            // Unlike the other two attributes, `fk` takes the key's name as `constraint`.
             match &*option.name {
                 "constraint" => reference.read_name(&option, problems),
                 "name" => unknown_option(&item.name, &option, &[], problems),
@@ -112,6 +124,8 @@ impl ReferenceSyntax {
             item.refuse("takes its options in brackets", HELP, problems);
             return None;
         };
+
+        // The other options can be applied only after the target is known.
         let mut columns = Vec::new();
         let mut target = None;
         let mut rest = Vec::new();
@@ -131,11 +145,14 @@ impl ReferenceSyntax {
                 _ => rest.push(option),
             }
         }
-        let (Some((target, references)), false) = (target, columns.is_empty()) else {
-            let problem =
-                Problem::error(item.place, "a foreign key needs `columns` and `references`");
-            problems.push(problem.help(HELP));
-            return None;
+
+        let (target, references) = match target {
+            Some(target_and_columns) if !columns.is_empty() => target_and_columns,
+            _ => {
+                let message = "a foreign key needs `columns` and `references`";
+                problems.push(Problem::error(item.place, message).help(HELP));
+                return None;
+            }
         };
         let mut reference = Self { columns, references, ..Self::new(item.place, target) };
         for option in rest {
@@ -192,7 +209,9 @@ fn action(option: &Item, problems: &mut Vec<Problem>) -> Option<Action> {
 /// Parses `Dept.id`, `super::Dept.id` or `"dept"."id"`.
 fn column_of(module: ModuleId, piece: &[TokenTree]) -> Option<(Target, Declared<String>)> {
     let [table @ .., TokenTree::Punct(dot), column] = piece else { return None };
-    (dot.as_char() == '.').then_some(())?;
+    if dot.as_char() != '.' {
+        return None;
+    }
     Some((target(module, table)?, name(module, column)?))
 }
 
@@ -204,7 +223,10 @@ fn table_of(
 ) -> Option<(Target, Vec<Declared<String>>)> {
     let Some(TokenTree::Group(group)) = tokens.pop() else { return None };
     let columns = key_part::names_of(module, split(group.stream()), problems);
-    Some((target(module, &tokens)?, columns)).filter(|(_, columns)| !columns.is_empty())
+    if columns.is_empty() {
+        return None;
+    }
+    Some((target(module, &tokens)?, columns))
 }
 
 /// Parses a struct path or a quoted table name.
@@ -224,6 +246,7 @@ pub(super) fn target(module: ModuleId, tokens: &[TokenTree]) -> Option<Target> {
     Some(Target::Struct(Declared { value: path, place: extent(module, tokens, place) }))
 }
 
+/// Parses a column name, with or without quotes.
 fn name(module: ModuleId, token: &TokenTree) -> Option<Declared<String>> {
     match token {
         TokenTree::Ident(name) => {

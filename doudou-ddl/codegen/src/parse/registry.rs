@@ -73,8 +73,9 @@ pub(super) fn unknown_option(
     problems: &mut Vec<Problem>,
 ) {
     let spec = ATTRIBUTES.iter().find(|spec| spec.name == item);
-    let options = spec.map_or(&[][..], |spec| spec.options).iter().copied();
-    let options: Vec<&str> = options.filter(|option| !elsewhere.contains(option)).collect();
+    let mut options: Vec<&str> = spec.map(|spec| spec.options.to_vec()).unwrap_or_default();
+    options.retain(|option| !elsewhere.contains(option));
+
     let meant = closest(&option.name, options.iter().copied());
     let known = options.iter().map(|option| format!("`{option}`")).collect::<Vec<_>>().join(", ");
     problems.push(

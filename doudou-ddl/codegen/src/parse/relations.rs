@@ -23,8 +23,12 @@ pub(super) struct Relations<'a> {
     tables: HashMap<TableName, usize>,
 }
 
-/// The name of a table, and its position if the domain declares it.
-type Found = (TableName, Option<usize>);
+/// The table that an attribute names.
+struct Found {
+    name: TableName,
+    /// The position of its draft, if the domain declares it.
+    position: Option<usize>,
+}
 
 impl<'a> Relations<'a> {
     pub(super) fn new(
@@ -34,19 +38,25 @@ impl<'a> Relations<'a> {
         prefix: &'a str,
     ) -> Self {
         let structs = structs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect();
-        let tables =
-            drafts.iter().enumerate().rev().map(|(at, draft)| (draft.table.full_name(), at));
-        let tables = tables.collect();
+        let mut tables = HashMap::new();
+        for (at, draft) in drafts.iter().enumerate() {
+            // If two structs declare one table, its name stands for the first.
+            tables.entry(draft.table.full_name()).or_insert(at);
+        }
         Self { reader, drafts, prefix, structs, tables }
     }
 
     /// Resolves `partition_of` and `inherits` of the table at a position.
     pub(super) fn add_parents(&mut self, at: usize, settings: &Settings) {
-        let mut name = |target| self.find(target).map(|(name, _)| name);
-        let partition_of = settings.partition_of.as_ref();
-        let partition_of =
-            partition_of.and_then(|(parent, values)| Some((name(parent)?, values.clone())));
-        let inherits = settings.inherits.iter().filter_map(name).collect();
+        let mut partition_of = None;
+        if let Some((parent, values)) = &settings.partition_of
+            && let Some(parent) = self.find(parent)
+        {
+            partition_of = Some((parent.name, values.clone()));
+        }
+        let parents = settings.inherits.iter().filter_map(|parent| self.find(parent));
+        let inherits = parents.map(|parent| parent.name).collect();
+
         let table = &mut self.drafts[at].table;
         table.partition_of = partition_of;
         table.inherits = inherits;
@@ -74,6 +84,8 @@ impl<'a> Relations<'a> {
         own.spans.foreign_keys.push(syntax.spans.clone());
     }
 
+    /// Resolves the columns and the parent of a foreign key. Returns `None` if one of them is unknown,
+    /// or if the two sides differ in length.
     fn foreign_key(
         &mut self,
         at: usize,
@@ -85,15 +97,19 @@ impl<'a> Relations<'a> {
         let mut columns = own.find_columns(&syntax.columns, problems)?;
         columns.extend(column.map(str::to_owned));
         let on_delete_sets = own.find_columns(&syntax.on_delete_sets, problems)?;
+
         let namespace = syntax.key.parent.namespace.clone();
-        let (mut parent, found) = match &syntax.target {
-            Target::Table(name) if namespace.is_some() => {
-                (TableName { namespace: None, name: name.value.clone() }, None)
-            }
+        let Found { name: mut parent, position: parent_position } = match &syntax.target {
+            // With a stated schema, a name in quotes gets no prefix and needs no struct.
+            Target::Table(name) if namespace.is_some() => Found {
+                name: TableName { namespace: None, name: name.value.clone() },
+                position: None,
+            },
             target => self.find(target)?,
         };
         parent.namespace = namespace.or(parent.namespace);
-        let references = match found {
+
+        let references = match parent_position {
             Some(at) => {
                 self.drafts[at].find_columns(&syntax.references, &mut self.reader.problems)?
             }
@@ -108,9 +124,12 @@ impl<'a> Relations<'a> {
             self.reader.problems.push(Problem::error(syntax.spans.of("references"), message));
             return None;
         }
-        // A name in quotes asks for a constraint, which another program's table can have.
-        let named = found.filter(|_| matches!(syntax.target, Target::Struct(_)));
-        let is_virtual = named.into_iter().chain([at]).any(|at| self.drafts[at].table.is_view);
+
+        // A key from or to the struct of a view is no constraint in the database. But a parent in
+        // quotes asks for a constraint, because such a struct may stand for another program's table.
+        let leads_to_view = matches!(syntax.target, Target::Struct(_))
+            && parent_position.is_some_and(|parent| self.drafts[parent].table.is_view);
+        let is_virtual = leads_to_view || self.drafts[at].table.is_view;
         Some(ForeignKey {
             columns,
             parent,
@@ -128,16 +147,25 @@ impl<'a> Relations<'a> {
         }
     }
 
+    /// Resolves the path of a table's struct, and reports a path that leads to no table.
     fn find_struct(&mut self, path: &Declared<Vec<String>>) -> Option<Found> {
         let Self { reader, drafts, .. } = self;
         let found = reader.resolve(path.place.module, &path.value);
         if let Some(&at) = found.and_then(|id| self.structs.get(&id)) {
-            return Some((drafts[at].table.full_name(), Some(at)));
+            return Some(Found { name: drafts[at].table.full_name(), position: Some(at) });
         }
-        // The struct may be in a file that couldn't be read, or have an error of its own.
-        if reader.modules.broken || found.is_some_and(|id| !reader.reported.insert(id)) {
+
+        // The struct may be in a file that couldn't be read.
+        if reader.modules.broken {
             return None;
         }
+        // A struct that is no table gets only one error.
+        if let Some(id) = found
+            && !reader.reported.insert(id)
+        {
+            return None;
+        }
+
         let name = path.value.join("::");
         let last = path.value.last().map_or("", |last| &**last);
         let meant = reader
@@ -159,10 +187,12 @@ impl<'a> Relations<'a> {
     fn find_table(&mut self, name: &Declared<String>) -> Option<Found> {
         let Self { reader, drafts, prefix, .. } = self;
         let table = TableName { namespace: None, name: with_prefix(prefix, &name.value) };
-        let found = self.tables.get(&table).copied();
-        if found.is_some() || name.value.starts_with('=') || reader.modules.broken {
-            return Some((table, found));
+        let position = self.tables.get(&table).copied();
+        // In an incomplete module tree, the table's struct may be in a file that couldn't be read.
+        if position.is_some() || name.value.starts_with('=') || reader.modules.broken {
+            return Some(Found { name: table, position });
         }
+
         let known = drafts.iter().filter_map(|draft| draft.table.name.strip_prefix(*prefix));
         let meant = reader.modules.suggestions.closest(&name.value, known);
         let help = format!(

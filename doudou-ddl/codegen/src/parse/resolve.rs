@@ -49,26 +49,30 @@ impl Reader {
 
     /// Finds the values of a Rust type. With `suggest`, an unknown name gets a suggestion.
     pub(super) fn rust_type(&mut self, ty: &TypeSyntax, suggest: bool, depth: usize) -> RustType {
-        let path @ TypePath { segments, place, .. } = match ty {
-            TypeSyntax::Known(known) => return known.clone(),
+        match ty {
+            TypeSyntax::Known(known) => known.clone(),
             TypeSyntax::Option(inner, place) => {
-                return types::optional(self.rust_type(inner, suggest, depth), *place);
+                types::optional(self.rust_type(inner, suggest, depth), *place)
             }
             TypeSyntax::List(element, path) => {
                 let RustType { values, renamed_labels, .. } =
                     self.rust_type(element, false, depth + 1);
                 match values {
-                    Ok(Type::List(_)) | Err(_) => path,
+                    // No list column holds such elements, so the error is about the whole `Vec<…>`.
+                    Ok(Type::List(_)) | Err(_) => self.named_type(path, suggest, depth),
                     Ok(element) => {
-                        return RustType {
-                            renamed_labels,
-                            ..types::plain(Type::List(Box::new(element)))
-                        };
+                        RustType { renamed_labels, ..types::plain(Type::List(Box::new(element))) }
                     }
                 }
             }
-            TypeSyntax::Path(path) => path,
-        };
+            TypeSyntax::Path(path) => self.named_type(path, suggest, depth),
+        }
+    }
+
+    /// Like [`rust_type`](Self::rust_type), for a path. That names a supported type of another
+    /// crate, or a type of this one.
+    fn named_type(&mut self, path: &TypePath, suggest: bool, depth: usize) -> RustType {
+        let TypePath { segments, place, .. } = path;
         if depth > DEEPEST {
             return refused(*place, "this type is recursive", "name another type");
         }
@@ -77,6 +81,7 @@ impl Reader {
         {
             return known;
         }
+
         let Some(id) = self.resolve(place.module, segments) else {
             return self.unknown(path, suggest);
         };
@@ -86,6 +91,7 @@ impl Reader {
                 self.rust_type(&inner, suggest, depth + 1)
             }
             Kind::Enum { values: Ok(values), reads_zero, renamed_labels } => {
+                // The problems of an enum are reported once, when the first column uses it.
                 let problems = std::mem::take(&mut definition.problems);
                 self.problems.extend(problems);
                 RustType { renamed_labels, reads_zero, ..types::plain(values) }
@@ -103,13 +109,13 @@ impl Reader {
         }
     }
 
+    /// Returns the error for a path that names no known type.
     fn unknown(&self, path: &TypePath, suggest: bool) -> RustType {
         let name = path.segments.join("::") + if path.has_argument { "<…>" } else { "" };
+        let meant = if suggest { self.similar(&path.segments) } else { None };
+        let help = "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`";
         let problem = Problem::error(path.place, format!("`{name}` has no known column type"))
-            .meant(
-                suggest.then(|| self.similar(&path.segments)).flatten(),
-                "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
-            );
+            .meant(meant, help);
         RustType {
             nullable: false,
             values: Err(Box::new(problem)),

@@ -47,6 +47,7 @@ impl Settings {
             skip: false,
             is_shared: false,
         };
+
         let items = attribute_items(module, &item.attrs, Target::Struct, problems);
         if let Some(skip) = items.iter().find(|item| item.name == "skip") {
             settings.skip = skip.flag(problems);
@@ -62,10 +63,14 @@ impl Settings {
             }
             return settings;
         }
-        items.iter().for_each(|item| settings.read_item(item, problems));
+
+        for item in &items {
+            settings.read_item(item, problems);
+        }
         settings
     }
 
+    /// Applies one argument of `#[dd(…)]` to the table.
     fn read_item(&mut self, item: &Item, problems: &mut Vec<Problem>) {
         if let Some(kind) = index::kind(&item.name) {
             let Some(read) = IndexSyntax::on_struct(item, kind, problems) else { return };
@@ -79,6 +84,7 @@ impl Settings {
             }
             return;
         }
+
         let table = &mut self.table;
         self.spans.record(item);
         match &*item.name {
@@ -171,7 +177,7 @@ fn exclusion(item: &Item, problems: &mut Vec<Problem>) -> Option<Exclusion> {
 /// Parses `partition_of(Parent, values = "FROM (1) TO (10)")`.
 fn partition_of(item: &Item, problems: &mut Vec<Problem>) -> Option<(reference::Target, String)> {
     const EXAMPLE: &str = "Parent, values = \"FROM (1) TO (10)\"";
-    let before = problems.len();
+    let problems_before = problems.len();
     let mut pieces = item.list(EXAMPLE, problems).into_iter();
     let parent = pieces.next().and_then(|piece| parent(item, &piece, problems));
     let mut values = None;
@@ -181,13 +187,16 @@ fn partition_of(item: &Item, problems: &mut Vec<Problem>) -> Option<(reference::
             _ => option.refuse("is unknown here", "`partition_of` takes only `values`", problems),
         }
     }
-    if values.is_none() && problems.len() == before {
+
+    // An earlier error already explains why the values are missing.
+    if values.is_none() && problems.len() == problems_before {
         let help = format!("write `partition_of({EXAMPLE})`, or `values = \"DEFAULT\"`");
         item.refuse("needs a parent and `values`", &help, problems);
     }
     parent.zip(values)
 }
 
+/// Parses the struct path or the quoted name of a parent table.
 fn parent(
     item: &Item,
     piece: &[proc_macro2::TokenTree],

@@ -34,11 +34,18 @@ impl Spans {
         self.attributes.iter().find(|(name, _)| name == attribute).map(|(_, span)| *span)
     }
 
-    /// Returns the span of an attribute, of the SQL that may stand for it, or of the whole.
+    /// Returns the span of an attribute, or that of the whole declaration if it is absent.
     pub(super) fn of(&self, attribute: &str) -> SourceSpan {
-        let in_sql = ["auto", "comment", "default", "on_update"].contains(&attribute);
-        let sql = || self.get("extra").or(self.get("options")).filter(|_| in_sql);
-        self.get(attribute).or_else(sql).unwrap_or(self.whole)
+        if let Some(span) = self.get(attribute) {
+            return span;
+        }
+        // These properties can also be written as SQL, in `extra` or in `options`.
+        if matches!(attribute, "auto" | "comment" | "default" | "on_update")
+            && let Some(span) = self.get("extra").or(self.get("options"))
+        {
+            return span;
+        }
+        self.whole
     }
 }
 

@@ -29,7 +29,7 @@ pub(super) struct Child {
 
 pub(super) fn container(attributes: &[Attribute]) -> Container {
     let mut container = Container::default();
-    for (name, value, _) in declared(attributes) {
+    for Argument { name, value, .. } in arguments(attributes, "sqlx") {
         match &*name {
             "rename_all" => {
                 let rule =
@@ -46,7 +46,7 @@ pub(super) fn container(attributes: &[Attribute]) -> Container {
 
 pub(super) fn child(attributes: &[Attribute]) -> Child {
     let mut child = Child::default();
-    for (name, value, span) in declared(attributes) {
+    for Argument { name, value, span } in arguments(attributes, "sqlx") {
         match &*name {
             "rename" => child.rename = value.map(|name| (name, span)),
             "flatten" => child.flatten = true,
@@ -59,17 +59,18 @@ pub(super) fn child(attributes: &[Attribute]) -> Child {
     child
 }
 
-/// Returns the name, string value and value span of each item in `#[sqlx(…)]`.
-fn declared(attributes: &[Attribute]) -> Vec<(String, Option<String>, Span)> {
-    arguments(attributes, "sqlx")
+/// One argument of an attribute, such as `skip` or `rename = "a"`.
+pub(super) struct Argument {
+    pub(super) name: String,
+    /// The value, if it is a string literal.
+    pub(super) value: Option<String>,
+    /// The span of that value, or else of the name.
+    span: Span,
 }
 
-/// Like [`declared`], for any attribute.
-pub(super) fn arguments(
-    attributes: &[Attribute],
-    attribute: &str,
-) -> Vec<(String, Option<String>, Span)> {
-    let mut declared = Vec::new();
+/// Returns the arguments of all attributes with the name `attribute`.
+pub(super) fn arguments(attributes: &[Attribute], attribute: &str) -> Vec<Argument> {
+    let mut arguments = Vec::new();
     for meta in metas(attributes) {
         let Meta::List(list) = &*meta else { continue };
         if !list.path.is_ident(attribute) {
@@ -77,17 +78,15 @@ pub(super) fn arguments(
         }
         for piece in split(list.tokens.clone()) {
             let Some(TokenTree::Ident(name)) = piece.first() else { continue };
-            let value = match piece.last() {
-                Some(TokenTree::Literal(literal)) => match Lit::new(literal.clone()) {
-                    Lit::Str(text) => Some((text.value(), literal.span())),
-                    _ => None,
-                },
-                _ => None,
-            };
-            let (value, span) =
-                value.map_or((None, name.span()), |(text, span)| (Some(text), span));
-            declared.push((name.to_string(), value, span));
+            let mut argument = Argument { name: name.to_string(), value: None, span: name.span() };
+            if let Some(TokenTree::Literal(literal)) = piece.last()
+                && let Lit::Str(text) = Lit::new(literal.clone())
+            {
+                argument.value = Some(text.value());
+                argument.span = literal.span();
+            }
+            arguments.push(argument);
         }
     }
-    declared
+    arguments
 }

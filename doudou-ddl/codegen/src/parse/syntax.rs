@@ -87,8 +87,8 @@ pub(super) fn item(module: ModuleId, piece: Vec<TokenTree>) -> Result<Item, Sour
     let value = match &rest[..] {
         [] => Value::Nothing,
         [TokenTree::Punct(equals), value @ ..]
-            if equals.as_char() == '=' && equals.spacing() == Spacing::Alone
-                || equals.as_char() == '=' && !value.is_empty() =>
+            if equals.as_char() == '='
+                && (equals.spacing() == Spacing::Alone || !value.is_empty()) =>
         {
             rest.remove(0);
             Value::Assigned(rest)
@@ -181,13 +181,15 @@ impl Item {
             && let [TokenTree::Group(list)] = &tokens[..]
             && list.delimiter() == Delimiter::Bracket
         {
-            let texts = split(list.stream())
-                .into_iter()
-                .map(|piece| Some(text(self.place.module, &piece)?.value));
-            if let Some([first, rest @ ..]) = texts.collect::<Option<Vec<_>>>().as_deref() {
+            let texts: Option<Vec<String>> = split(list.stream())
+                .iter()
+                .map(|piece| Some(text(self.place.module, piece)?.value))
+                .collect();
+            if let Some([first, rest @ ..]) = texts.as_deref() {
                 return (Some(first.clone()), rest.to_vec());
             }
         }
+        // This also reports a list that is empty or has other values than strings.
         (self.string(problems), Vec::new())
     }
 

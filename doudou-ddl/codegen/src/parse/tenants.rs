@@ -14,16 +14,29 @@ use super::problem::Problem;
 use super::spans::Spans;
 use super::unnamed;
 
-/// The position and the tenant column of each table that has one.
-type Tenants = BTreeMap<TableName, (usize, String)>;
-
-fn tenants(drafts: &[Draft]) -> Tenants {
-    let tables = drafts.iter().map(|draft| &draft.table).enumerate();
-    tables
-        .filter_map(|(at, table)| Some((table.full_name(), (at, table.tenant()?.name.clone()))))
-        .collect()
+/// A table that has a tenant.
+struct TenantTable {
+    /// The position of its draft.
+    position: usize,
+    /// The name of its tenant column.
+    tenant: String,
 }
 
+type Tenants = BTreeMap<TableName, TenantTable>;
+
+/// Returns the tables that have a tenant.
+fn tenants(drafts: &[Draft]) -> Tenants {
+    let mut tenants = Tenants::new();
+    for (position, Draft { table, .. }) in drafts.iter().enumerate() {
+        if let Some(column) = table.tenant() {
+            tenants
+                .insert(table.full_name(), TenantTable { position, tenant: column.name.clone() });
+        }
+    }
+    tenants
+}
+
+/// Whether an index or a foreign key has `across_tenants`.
 pub(super) fn crosses(spans: &Spans) -> bool {
     spans.get("across_tenants").is_some()
 }
@@ -41,31 +54,44 @@ fn inner_keys<'a>(
 /// its parent the unique index for that.
 pub(super) fn add_keys(drafts: &mut [Draft]) {
     let tenants = tenants(drafts);
-    for (child, own) in tenants.values() {
-        let keys =
-            inner_keys(&drafts[*child], &tenants).map(|(key, spans)| (key.clone(), spans.clone()));
-        for (key, spans) in keys.collect::<Vec<_>>() {
-            let (parent, theirs) = &tenants[&key.parent];
-            let has_view = [child, parent].iter().any(|at| drafts[**at].table.is_view);
-            if has_view || key.columns.contains(own) || key.references.contains(theirs) {
+    for child in tenants.values() {
+        // The keys are copied, because the loop adds to them.
+        let keys: Vec<_> = inner_keys(&drafts[child.position], &tenants)
+            .map(|(key, spans)| (key.clone(), spans.clone()))
+            .collect();
+
+        for (key, spans) in keys {
+            let parent = &tenants[&key.parent];
+            let has_view =
+                drafts[child.position].table.is_view || drafts[parent.position].table.is_view;
+            let includes_tenant =
+                key.columns.contains(&child.tenant) || key.references.contains(&parent.tenant);
+            if has_view || includes_tenant {
                 continue;
             }
-            let key = with_tenant(key, own, theirs);
-            let is_same =
-                |other: &ForeignKey| other.columns == key.columns && other.parent == key.parent;
-            if !drafts[*child].table.foreign_keys.iter().any(is_same) {
-                add_unique(&mut drafts[*parent], &key.references);
-                drafts[*child].table.foreign_keys.push(key);
-                drafts[*child].spans.foreign_keys.push(spans);
+
+            let key = with_tenant(key, &child.tenant, &parent.tenant);
+            let existing = &drafts[child.position].table.foreign_keys;
+            if existing
+                .iter()
+                .any(|other| other.columns == key.columns && other.parent == key.parent)
+            {
+                continue;
             }
+            add_unique(&mut drafts[parent.position], &key.references);
+            drafts[child.position].table.foreign_keys.push(key);
+            drafts[child.position].spans.foreign_keys.push(spans);
         }
     }
 }
 
+/// Returns `key` with a further first column, by which the child's tenant column `own` refers to
+/// the parent's, `theirs`.
 fn with_tenant(mut key: ForeignKey, own: &str, theirs: &str) -> ForeignKey {
     key.columns.insert(0, own.to_owned());
     key.references.insert(0, theirs.to_owned());
-    // These would clear the tenant too. The declared key clears the reference.
+    // `SET NULL` and `SET DEFAULT` would clear the tenant too. The declared key still clears the
+    // reference.
     let keeps_tenant = |action: &Action| !matches!(action, Action::SetNull | Action::SetDefault);
     ForeignKey {
         name: foreign_key_name(&key.columns, &key.parent.name, &key.references),
@@ -78,6 +104,7 @@ fn with_tenant(mut key: ForeignKey, own: &str, theirs: &str) -> ForeignKey {
     }
 }
 
+/// Adds a unique index on `columns`, unless the table has one that a foreign key can refer to.
 fn add_unique(draft: &mut Draft, columns: &[String]) {
     let serves = |index: &Index| {
         index.kind <= IndexKind::Unique
@@ -98,16 +125,19 @@ fn add_unique(draft: &mut Draft, columns: &[String]) {
     unnamed::name_indexes(&mut draft.table);
 }
 
-/// Reports the columns, indexes and references through which tenants could meet.
+/// Reports the columns, indexes and references that fail to keep tenants apart.
 pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     let tenants = tenants(drafts);
     let known = tenant_columns(drafts.iter().map(|draft| &draft.table));
     for draft in drafts {
         check_references(draft, &tenants, problems);
+        // If a table that isn't shared refers to tenants' rows, `check_references` has warned of
+        // its missing tenant.
         if inner_keys(draft, &tenants).next().is_none() || draft.is_shared {
             check_sharing(draft, &known, problems);
         }
         check_indexes(draft, &tenants, problems);
+
         let columns = draft.table.columns.iter().zip(&draft.spans.columns);
         for (column, spans) in columns.filter(|(column, _)| column.is_tenant) {
             if let Some((reason, help)) = unfitness(&draft.table, column, kind) {
@@ -118,8 +148,10 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     }
 }
 
-/// Returns the tenant columns by their names in lower case. The key of the table of tenants, such as
-/// `id`, has another meaning in other tables.
+/// Returns the tenant columns by their names in lower case.
+///
+/// In the table that lists the tenants, the tenant is the primary key. Its name, such as `id`, has
+/// another meaning in other tables, so it is listed as they would refer to it: `company_id`.
 pub fn tenant_columns<'a>(tables: impl Iterator<Item = &'a Table>) -> BTreeMap<String, &'a Column> {
     let mut known = BTreeMap::new();
     for table in tables {
@@ -136,34 +168,46 @@ pub fn tenant_columns<'a>(tables: impl Iterator<Item = &'a Table>) -> BTreeMap<S
 /// Reports a view, or a struct with a tenant column, that states neither `tenant` nor `shared`, or both.
 fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mut Vec<Problem>) {
     let Draft { table, spans, ident, is_shared, .. } = draft;
-    if *is_shared && table.tenant().is_some() {
+    let has_tenant = table.tenant().is_some();
+    if *is_shared && has_tenant {
         let message = format!("`{ident}` has a tenant, so it can't be shared");
         problems.push(
             Problem::error(spans.table.of("shared"), message).help("remove `shared` or `tenant`"),
         );
     }
-    let is_stated = |column: &Column| {
-        let mut keys = table.foreign_keys.iter().zip(&spans.foreign_keys);
-        *is_shared
-            || table.tenant().is_some()
-            || keys.any(|(key, spans)| crosses(spans) && key.columns.contains(&column.name))
-    };
-    let mut columns = table.columns.iter().zip(&spans.columns).filter(|_| !known.is_empty());
-    if let Some((column, spans)) = columns
-        .find(|(column, _)| known.contains_key(&column.name.to_lowercase()) && !is_stated(column))
-    {
+    if *is_shared || has_tenant || known.is_empty() {
+        return;
+    }
+
+    let unmarked_tenant = table.columns.iter().zip(&spans.columns).find(|(column, _)| {
+        known.contains_key(&column.name.to_lowercase()) && !is_in_crossing_key(draft, column)
+    });
+    if let Some((column, spans)) = unmarked_tenant {
         let message = format!(
             "every tenant sees all rows of `{ident}`, although it has the tenant column `{}`",
             column.name
         );
         let help = "mark the field with `#[dd(tenant)]`, or the struct with `#[dd(shared)]`";
         problems.push(Problem::warning(spans.whole, message).help(help));
-    } else if table.is_view && !known.is_empty() && !*is_shared && table.tenant().is_none() {
+    } else if table.is_view {
         let message =
             format!("every tenant sees all rows of `{ident}`, whose view may read tenant tables");
         let help = "add a field with `#[dd(tenant)]`, or mark the struct with `#[dd(shared)]`";
         problems.push(Problem::warning(spans.table.of("view"), message).help(help));
     }
+}
+
+/// Whether a column is part of a foreign key with `across_tenants`.
+fn is_in_crossing_key(draft: &Draft, column: &Column) -> bool {
+    let mut keys = draft.table.foreign_keys.iter().zip(&draft.spans.foreign_keys);
+    keys.any(|(key, spans)| crosses(spans) && key.columns.contains(&column.name))
+}
+
+/// Whether a foreign key pairs a tenant column with a column that isn't the other table's tenant.
+/// `own` is the child's tenant column, and `theirs` the parent's.
+fn mismatches_tenants(key: &ForeignKey, own: &str, theirs: &str) -> bool {
+    let mut pairs = key.columns.iter().zip(&key.references);
+    pairs.any(|(column, referenced)| (column == own) != (referenced == theirs))
 }
 
 /// Marks the column of a described table or view that is the tenant in other tables. A column that
@@ -176,12 +220,12 @@ pub fn mark(table: &mut Table, known: &BTreeMap<String, &Column>, declared: &[Ta
             column.nullable = false;
             column.collation.clone_from(&model.collation);
         }
+
+        // As the tenant, such a column would make the build fail in `check_references`.
         let leaves_tenant = table.foreign_keys.iter().any(|key| {
             let parent = declared.iter().find(|parent| parent.full_name() == key.parent);
-            let mut pairs = key.columns.iter().zip(&key.references);
-            parent.and_then(Table::tenant).is_some_and(|theirs| {
-                pairs.any(|(own, referenced)| (*own == column.name) != (*referenced == theirs.name))
-            })
+            let Some(theirs) = parent.and_then(Table::tenant) else { return false };
+            mismatches_tenants(key, &column.name, &theirs.name)
         });
         let is_alike = discriminant(&column.ty) == discriminant(&model.ty)
             && (column.ty != Type::Text || column.collation == model.collation);
@@ -192,39 +236,41 @@ pub fn mark(table: &mut Table, known: &BTreeMap<String, &Column>, declared: &[Ta
     }
 }
 
-/// Returns the reason why a column can't tell tenants apart, and the cure.
+/// Returns the reason why a column can't be the tenant, and the help for that error.
 fn unfitness(table: &Table, column: &Column, kind: Kind) -> Option<(&'static str, &'static str)> {
-    let stated = [&column.collation, &column.sql_type]
-        .into_iter()
-        .flatten()
-        .chain(table.collation.iter().filter(|_| column.collation.is_none()));
-    let is_loose = stated
-        .map(|text| text.to_lowercase())
-        .any(|text| ["_ci", "nocase", "citext"].iter().any(|sign| text.contains(sign)));
-    Some(if table.tenant() != Some(column) {
-        ("the table has one already", "keep one of the two")
-    } else if column.nullable || column.generated.is_some() {
-        (
-            "each insert must set it",
-            "remove `Option` or `generated`; `fill` gives existing rows a tenant",
-        )
-    } else if !matches!(column.ty, Type::Int { .. } | Type::Uuid | Type::Text) {
-        ("its type is not that of an id", "use an integer, a `Uuid` or a `String`")
-    } else if column.ty == Type::Text && is_loose
-        || kind.ignores_case() && table.may_confuse_tenants()
-    {
-        (
-            "`acme` would see the rows of `ACME`",
-            "compare it exactly; on MySQL, write `collation = \"utf8mb4_bin\"`",
-        )
-    } else {
-        return None;
+    if table.tenant() != Some(column) {
+        return Some(("the table has one already", "keep one of the two"));
+    }
+    if column.nullable || column.generated.is_some() {
+        let help = "remove `Option` or `generated`; `fill` gives existing rows a tenant";
+        return Some(("each insert must set it", help));
+    }
+    if !matches!(column.ty, Type::Int { .. } | Type::Uuid | Type::Text) {
+        return Some(("its type is not that of an id", "use an integer, a `Uuid` or a `String`"));
+    }
+
+    let ignores_case_as_stated = column.ty == Type::Text && is_case_insensitive(table, column);
+    let ignores_case_by_default = kind.ignores_case() && table.may_confuse_tenants();
+    if ignores_case_as_stated || ignores_case_by_default {
+        let help = "compare it exactly; on MySQL, write `collation = \"utf8mb4_bin\"`";
+        return Some(("`acme` would see the rows of `ACME`", help));
+    }
+    None
+}
+
+/// Whether the stated collation or SQL type of a column ignores letter case.
+fn is_case_insensitive(table: &Table, column: &Column) -> bool {
+    let collation = column.collation.as_ref().or(table.collation.as_ref());
+    collation.into_iter().chain(&column.sql_type).any(|text| {
+        let text = text.to_lowercase();
+        text.contains("_ci") || text.contains("nocase") || text.contains("citext")
     })
 }
 
+/// Reports the references to tenants' rows from a table without a tenant, and those that can lead
+/// to the rows of another tenant.
 fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem>) {
     for (key, spans) in inner_keys(draft, tenants) {
-        let (_, theirs) = &tenants[&key.parent];
         let Some(own) = draft.table.tenant() else {
             if draft.is_shared {
                 return;
@@ -237,8 +283,7 @@ fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem
             problems.push(Problem::warning(spans.whole, message).help(help));
             continue;
         };
-        let mut pairs = key.columns.iter().zip(&key.references);
-        if pairs.any(|(column, referenced)| (*column == own.name) != (referenced == theirs)) {
+        if mismatches_tenants(key, &own.name, &tenants[&key.parent].tenant) {
             let help = "if that is meant, add `across_tenants` to the reference";
             problems
                 .push(Problem::error(spans.whole, "this can refer to another tenant").help(help));
@@ -246,26 +291,50 @@ fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem
     }
 }
 
+/// Reports the unique keys in which the rows of different tenants can collide.
 fn check_indexes(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem>) {
     let table = &draft.table;
-    let Some(tenant) = table.tenant().filter(|_| !table.is_view) else { return };
-    for (index, (spans, _)) in table.keys().zip(&draft.spans.keys) {
-        let has = |name: &String| {
-            index.parts.iter().any(|part| {
-                part.prefix.is_none() && matches!(&part.key, IndexKey::Column(own) if own == name)
-            })
-        };
-        let is_apart = has(&tenant.name)
-            || table.columns.iter().any(|column| column.auto.is_some() && has(&column.name))
-            || !index.nulls_not_distinct
-                && inner_keys(draft, tenants)
-                    .any(|(key, _)| !key.is_virtual && key.columns.iter().all(has));
-        if index.kind <= IndexKind::Unique && !is_apart && !crosses(spans) {
-            let word = if index.kind == IndexKind::Primary { "pk" } else { "unique" };
-            let message = "this key spans tenants, so one could take a value from the others";
-            let help =
-                format!("add `{}` to its columns, or write `{word}(across_tenants)`", tenant.name);
-            problems.push(Problem::error(spans.whole, message).help(help));
-        }
+    let Some(tenant) = table.tenant() else { return };
+    if table.is_view {
+        return;
     }
+
+    for (index, (spans, _)) in table.keys().zip(&draft.spans.keys) {
+        let is_unique = index.kind <= IndexKind::Unique;
+        if !is_unique || crosses(spans) || separates_tenants(index, tenant, draft, tenants) {
+            continue;
+        }
+        let word = if index.kind == IndexKind::Primary { "pk" } else { "unique" };
+        let message = "this key spans tenants, so one could take a value from the others";
+        let help =
+            format!("add `{}` to its columns, or write `{word}(across_tenants)`", tenant.name);
+        problems.push(Problem::error(spans.whole, message).help(help));
+    }
+}
+
+/// Whether the rows of different tenants always have different values in an index.
+fn separates_tenants(index: &Index, tenant: &Column, draft: &Draft, tenants: &Tenants) -> bool {
+    if covers(index, &tenant.name) {
+        return true;
+    }
+    // The database gives each row another number, whatever its tenant is.
+    let columns = &draft.table.columns;
+    if columns.iter().any(|column| column.auto.is_some() && covers(index, &column.name)) {
+        return true;
+    }
+
+    // An enforced reference to a tenant's row determines the tenant. But with `nulls_not_distinct`,
+    // the rows without that reference would collide.
+    if index.nulls_not_distinct {
+        return false;
+    }
+    inner_keys(draft, tenants)
+        .any(|(key, _)| !key.is_virtual && key.columns.iter().all(|name| covers(index, name)))
+}
+
+/// Whether an index has the whole value of a column, and not only a prefix.
+fn covers(index: &Index, column: &str) -> bool {
+    index.parts.iter().any(|part| {
+        part.prefix.is_none() && matches!(&part.key, IndexKey::Column(name) if name == column)
+    })
 }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use doudou_build::syntax::{ModuleId, hold, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
-use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type};
+use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type, Variant};
 
-use super::names::snake_case;
+use super::names::{RenameRule, snake_case};
 use super::problem::{Problem, SourceSpan};
 use super::sqlx;
-use super::syntax::{items, metas, split};
+use super::syntax::{Item, items, metas, split};
 use doudou_model::declared::{self, TableName};
 
 /// The values of a Rust type.
@@ -91,9 +91,13 @@ impl TypeSyntax {
         let segments = segments_of(path);
         let name = segments.last().map_or("", |name| &**name);
         let argument = argument(path);
-        if let (1, Some(column), None) = (segments.len(), primitive(name), argument) {
+        if segments.len() == 1
+            && argument.is_none()
+            && let Some(column) = primitive(name)
+        {
             return Self::Known(plain(column));
         }
+
         let place = place_of(module, ty);
         match (name, argument) {
             ("Option", Some(inner)) => match Self::read(module, inner) {
@@ -108,7 +112,7 @@ impl TypeSyntax {
                 Self::Known(plain(declared::Type::Bytes))
             }
             _ => {
-                let element = argument.filter(|_| name == "Vec");
+                let element = if name == "Vec" { argument } else { None };
                 let has_known_zone = argument
                     .is_some_and(|argument| is_last(argument, "Utc") || is_last(argument, "Local"));
                 let path =
@@ -189,9 +193,13 @@ pub(super) fn is_json_list(ty: &Type, is_json: bool) -> bool {
     if is_last(ty, "Option") || is_last(ty, "Box") {
         return is_json_list(inner, is_json);
     }
-    is_json && is_last(ty, "Vec") || is_last(ty, "Json") && is_json_list(inner, true)
+    if is_last(ty, "Json") {
+        return is_json_list(inner, true);
+    }
+    is_json && is_last(ty, "Vec")
 }
 
+/// Whether a type is written as the single word `name`.
 fn is_named(ty: &Type, name: &str) -> bool {
     matches!(ty, Type::Path(path) if path.path.is_ident(name))
 }
@@ -249,15 +257,17 @@ pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
     }))
 }
 
+/// Whether the path of a type ends in `name`.
 fn is_last(ty: &Type, name: &str) -> bool {
     matches!(ty, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == name))
 }
 
 /// Returns the inner type of a `#[sqlx(transparent)]` struct.
 pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
-    let mut fields = item.fields.iter();
-    let (only, None) = (fields.next()?, fields.next()) else { return None };
-    sqlx::container(&item.attrs).transparent.then_some(&only.ty)
+    if item.fields.len() != 1 || !sqlx::container(&item.attrs).transparent {
+        return None;
+    }
+    item.fields.iter().next().map(|only| &only.ty)
 }
 
 /// The values of an enum, or an error message and its help.
@@ -265,35 +275,39 @@ pub(super) fn transparent(item: &ItemStruct) -> Option<&Type> {
 /// The name of its type is in the form that [`with_prefix`](super::names::with_prefix) takes.
 pub(super) type EnumType = Result<declared::Type, (String, &'static str)>;
 
+/// Maps an enum to the integer of its `repr`, or else to an `ENUM` with the labels that sqlx uses.
 pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
-    let refuse = |message, help| Err((message, help));
-    let name = &item.ident;
     if let Some(repr) = representation(item) {
         let help = "write one of `i8` to `i64`, or `u8` to `u64`";
         return integer(&repr)
-            .map_or_else(|| refuse(format!("an enum of `{repr}` can't be a column"), help), Ok);
+            .ok_or_else(|| (format!("an enum of `{repr}` can't be a column"), help));
     }
-    let sqlx::Container { rename_all: rule, type_name: stated, .. } = sqlx::container(&item.attrs);
-    let mut members = Vec::new();
+
+    let ident = &item.ident;
+    let container = sqlx::container(&item.attrs);
+    let mut labels = Vec::new();
     for variant in item.variants.iter().filter(|variant| hold(&variant.attrs)) {
         if !variant.fields.is_empty() {
-            let help = "keep it as JSON with `#[sqlx(json)]`, or remove the fields";
-            return refuse(
-                format!("`{name}` has variants with fields, so it can't be an `ENUM`"),
-                help,
-            );
+            let message = format!("`{ident}` has variants with fields, so it can't be an `ENUM`");
+            return Err((message, "keep it as JSON with `#[sqlx(json)]`, or remove the fields"));
         }
-        let own = ident_text(&variant.ident);
-        let renamed = sqlx::child(&variant.attrs).rename.map(|(name, _)| name);
-        members.push(renamed.unwrap_or_else(|| rule.map_or(own.clone(), |rule| rule.apply(&own))));
+        let label = match (sqlx::child(&variant.attrs).rename, container.rename_all) {
+            (Some((label, _)), _) => label,
+            (None, Some(rule)) => rule.apply(&ident_text(&variant.ident)),
+            (None, None) => ident_text(&variant.ident),
+        };
+        labels.push(label);
     }
-    if members.is_empty() {
-        refuse(format!("`{name}` has no variants, so it can't be an `ENUM`"), "give it variants")
-    } else {
-        let own = || TableName { namespace: None, name: snake_case(&ident_text(name)) };
-        let name = stated.as_deref().map_or_else(own, type_name);
-        Ok(declared::Type::Enum { name, labels: members })
+    if labels.is_empty() {
+        let message = format!("`{ident}` has no variants, so it can't be an `ENUM`");
+        return Err((message, "give it variants"));
     }
+
+    let name = match &container.type_name {
+        Some(stated) => type_name(stated),
+        None => TableName { namespace: None, name: snake_case(&ident_text(ident)) },
+    };
+    Ok(declared::Type::Enum { name, labels })
 }
 
 /// Returns the old and the new label for each name in a variant's `rename_from`.
@@ -305,32 +319,20 @@ pub(super) fn renamed_labels(
     let mut renames: Vec<(String, String)> = Vec::new();
     let Ok(declared::Type::Enum { labels, .. }) = read_enum(item) else { return renames };
     let rule = sqlx::container(&item.attrs).rename_all;
-    for (variant, new) in item.variants.iter().filter(|variant| hold(&variant.attrs)).zip(&labels) {
-        let metas = metas(&variant.attrs);
-        let lists = metas
-            .iter()
-            .filter_map(|meta| meta.require_list().ok())
-            .filter(|list| list.path.is_ident("dd"));
-        for item in
-            lists.flat_map(|list| items(module, list.tokens.clone(), problems)).collect::<Vec<_>>()
-        {
+
+    let variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
+    for (variant, new) in variants.zip(&labels) {
+        for item in variant_items(module, variant, problems) {
             if item.name != "rename_from" {
-                problems.push(
-                    Problem::warning(
-                        item.place,
-                        format!("`{}` has no effect on a variant", item.name),
-                    )
-                    .help("a variant takes only `rename_from`"),
-                );
+                let message = format!("`{}` has no effect on a variant", item.name);
+                let help = "a variant takes only `rename_from`";
+                problems.push(Problem::warning(item.place, message).help(help));
                 continue;
             }
-            let (first, rest) = item.first_and_rest(problems);
-            // A name is the old label or the old variant.
-            let names = first
-                .into_iter()
-                .chain(rest)
-                .flat_map(|name| [rule.map(|rule| rule.apply(&name)), Some(name)]);
-            for old in names.flatten().filter(|old| old != new).collect::<BTreeSet<_>>() {
+
+            let mut old_labels = former_labels(&item, rule, problems);
+            old_labels.remove(new);
+            for old in old_labels {
                 if labels.contains(&old) || renames.iter().any(|(other, _)| *other == old) {
                     item.refuse(
                         &format!("names `{old}`, which another variant takes"),
@@ -345,6 +347,37 @@ pub(super) fn renamed_labels(
     renames
 }
 
+/// Returns the arguments of a variant's `#[dd(…)]` attributes.
+fn variant_items(module: ModuleId, variant: &Variant, problems: &mut Vec<Problem>) -> Vec<Item> {
+    let mut found = Vec::new();
+    for meta in metas(&variant.attrs) {
+        if let Meta::List(list) = &*meta
+            && list.path.is_ident("dd")
+        {
+            found.extend(items(module, list.tokens.clone(), problems));
+        }
+    }
+    found
+}
+
+/// Returns the labels that a `rename_from` may mean. Each of its names is either an old label, or
+/// an old variant, whose label follows from the enum's `rename_all`.
+fn former_labels(
+    item: &Item,
+    rule: Option<RenameRule>,
+    problems: &mut Vec<Problem>,
+) -> BTreeSet<String> {
+    let (first, rest) = item.first_and_rest(problems);
+    let mut labels = BTreeSet::new();
+    for name in first.into_iter().chain(rest) {
+        if let Some(rule) = rule {
+            labels.insert(rule.apply(&name));
+        }
+        labels.insert(name);
+    }
+    labels
+}
+
 /// Whether an enum may have a variant for 0. `None` unless it is stored as a number.
 pub(super) fn reads_zero(item: &ItemEnum) -> Option<bool> {
     representation(item)?;
@@ -353,6 +386,7 @@ pub(super) fn reads_zero(item: &ItemEnum) -> Option<bool> {
         Some((_, syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }))) => {
             number.base10_digits() == "0"
         }
+        // Other expressions aren't evaluated, so they may be 0.
         Some(_) => true,
         None => at == 0,
     }))
@@ -402,6 +436,7 @@ pub(super) fn representation(item: &ItemEnum) -> Option<String> {
     })
 }
 
+/// Returns the first argument of a `repr` other than `C`.
 fn first_name(tokens: TokenStream) -> Option<String> {
     let names = split(tokens).into_iter().map(|piece| piece.into_iter().collect::<TokenStream>());
     names.map(|name| name.to_string()).find(|name| name != "C")

@@ -23,9 +23,11 @@ pub enum Mark {
     Id,
     /// The date and time.
     Time,
-    /// The Unix time in this unit, as are the next two.
+    /// The Unix time in seconds.
     Seconds,
+    /// The Unix time in milliseconds.
     Millis,
+    /// The Unix time in nanoseconds.
     Nanos,
 }
 
@@ -71,23 +73,38 @@ impl Mark {
     /// # Errors
     /// The advice for a column that doesn't fit.
     pub fn check(self, live: Self, column: &Column) -> Result<(), &'static str> {
-        let default = Self::default_of(column);
-        let help = match (self, live) {
-            (Self::Time, Self::Null) if starts_null(column) => return self.check_type(column),
-            (Self::Time, _) => "use an `Option` without `default`, `on_update` and `live`",
-            _ if !matches!(live, Self::Null | Self::Number(0 | 1)) => LIVE_VALUES,
-            _ if self == live => "state the other value too, as in `deleted = 0, live = 1`",
-            (Self::Number(0), Self::Null) => "beside `live = null`, 0 is a live row too",
-            (Self::Id, Self::Number(1)) => "the row with the id 1 would stay live",
-            (Self::Null, _) | (_, Self::Null) if !column.nullable => "use an `Option`",
-            _ if column.has_default()
-                && default != Some(if live == Self::Null { Self::Number(0) } else { live }) =>
-            {
-                "the column's default must be the value of live rows: 0, or that of `live`"
+        if self == Self::Time {
+            if live != Self::Null || !starts_null(column) {
+                return Err("use an `Option` without `default`, `on_update` and `live`");
             }
-            _ => return self.check_type(column),
-        };
-        Err(help)
+            return self.check_type(column);
+        }
+        if !matches!(live, Self::Null | Self::Number(0 | 1)) {
+            return Err(LIVE_VALUES);
+        }
+
+        // No deleted row may look like a live one.
+        if self == live {
+            return Err("state the other value too, as in `deleted = 0, live = 1`");
+        }
+        if self == Self::Number(0) && live == Self::Null {
+            return Err("beside `live = null`, 0 is a live row too");
+        }
+        if self == Self::Id && live == Self::Number(1) {
+            return Err("the row with the id 1 would stay live");
+        }
+
+        if (self == Self::Null || live == Self::Null) && !column.nullable {
+            return Err("use an `Option`");
+        }
+        // A new row must be live. With `live = null`, 0 counts as live too.
+        let live_default = if live == Self::Null { Self::Number(0) } else { live };
+        if column.has_default() && Self::default_of(column) != Some(live_default) {
+            return Err(
+                "the column's default must be the value of live rows: 0, or that of `live`",
+            );
+        }
+        self.check_type(column)
     }
 
     /// Checks that a column can hold this value.
@@ -103,27 +120,36 @@ impl Mark {
             Self::Seconds => 31,
             Self::Millis | Self::Nanos => 63,
         };
-        let bits = match column.ty {
+        let available_bits = match column.ty {
             Type::Bool => 1,
+            // The sign bit holds no positive value.
             Type::Int { bits, unsigned } => bits - u8::from(!unsigned),
+            // This admits a small number or an id, but no Unix time.
             Type::Char | Type::Text => 4,
             _ => 0,
         };
-        (u32::from(bits) >= needed_bits)
-            .then_some(())
-            .ok_or("use an integer that can hold this value")
+        if u32::from(available_bits) < needed_bits {
+            return Err("use an integer that can hold this value");
+        }
+        Ok(())
     }
 
-    /// Reads the value of an attribute.
+    /// Reads the value of an attribute: a word in quotes, `null`, or a number without quotes.
     fn of(item: &Item) -> Option<Self> {
         let Value::Assigned(tokens) = &item.value else { return None };
-        match (syntax::text(item.place.module, tokens), &tokens[..]) {
-            (Some(word), _) => {
-                word.value.parse().ok().filter(|mark| !matches!(mark, Self::Number(_)))
-            }
-            (_, [null]) if null.to_string() == "null" => Some(Self::Null),
-            _ => item.number(&mut Vec::new()).map(Self::Number),
+        if let Some(word) = syntax::text(item.place.module, tokens) {
+            return match word.value.parse::<Self>() {
+                Ok(Self::Number(_)) | Err(_) => None,
+                Ok(mark) => Some(mark),
+            };
         }
+        if let [only] = &tokens[..]
+            && only.to_string() == "null"
+        {
+            return Some(Self::Null);
+        }
+        // The error of `number` is discarded, because the caller's advice lists all forms.
+        item.number(&mut Vec::new()).map(Self::Number)
     }
 }
 
@@ -132,17 +158,20 @@ impl FromStr for Mark {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, &'static str> {
-        let word = WORDS.iter().find(|(word, _)| word.eq_ignore_ascii_case(text));
-        word.map_or_else(|| text.parse().map(Self::Number).or(Err(VALUES)), |entry| Ok(entry.1))
+        if let Some((_, mark)) = WORDS.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)) {
+            return Ok(*mark);
+        }
+        text.parse().map(Self::Number).or(Err(VALUES))
     }
 }
 
 impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self, WORDS.iter().find(|entry| entry.1 == *self).map_or("", |entry| entry.0)) {
-            (Self::Number(number), _) => number.fmt(f),
-            (Self::Null, word) => f.write_str(word),
-            (_, word) => write!(f, "{word:?}"),
+        let word = WORDS.iter().find(|(_, mark)| mark == self).map_or("", |(word, _)| *word);
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Null => f.write_str(word),
+            _ => write!(f, "{word:?}"),
         }
     }
 }
@@ -168,6 +197,7 @@ fn is_time(column: &Column) -> bool {
         || has_sql_type(column, "timestamp")
 }
 
+/// Whether a column is `NULL` in a new row, and stays so until a statement sets it.
 fn starts_null(column: &Column) -> bool {
     column.nullable && !column.has_default() && column.on_update.is_none()
 }
@@ -178,9 +208,16 @@ pub fn copied_key(table: &Table, marker: &Column) -> Option<usize> {
     let is_key =
         |column: &Column| !column.is_tenant && table.key_columns().any(|key| key == column.name);
     let mut keys = table.columns.iter().enumerate().filter(|(_, column)| is_key(column));
-    let (at, key) = keys.next().filter(|_| keys.next().is_none())?;
-    matches!((&key.ty, &marker.ty), (Type::Int { .. }, Type::Int { .. }) | (Type::Text, Type::Text))
-        .then_some(at)
+    let (position, key) = keys.next()?;
+    // Apart from the tenant, the key must have only one column.
+    if keys.next().is_some() {
+        return None;
+    }
+
+    match (&key.ty, &marker.ty) {
+        (Type::Int { .. }, Type::Int { .. }) | (Type::Text, Type::Text) => Some(position),
+        _ => None,
+    }
 }
 
 /// Reads `deleted` and `live`. The error is the advice for a column that doesn't fit them.
@@ -204,13 +241,19 @@ fn deleted(item: &Item, live: Option<&Item>, column: &Column) -> Result<Marking,
              `live = null` if they have NULL",
         );
     };
-    let live = live.map_or(Some(written.usual_live()), Mark::of).ok_or(LIVE_VALUES)?;
+
+    let live = match live {
+        Some(stated) => Mark::of(stated).ok_or(LIVE_VALUES)?,
+        None => written.usual_live(),
+    };
+    // The column of a plain `deleted` has been checked above.
     if !is_plain {
         written.check(live, column)?;
     }
     Ok(Marking { written, live: Some(live), is_plain, place: item.place })
 }
 
+/// Reads `set_on_delete`. The error is the advice for a value or a column that doesn't fit.
 fn set_on_delete(item: &Item, column: &Column) -> Result<Marking, &'static str> {
     let written =
         if matches!(item.value, Value::Nothing) { Some(Mark::Time) } else { Mark::of(item) };
@@ -231,42 +274,48 @@ impl Binder {
                 stray.refuse("needs `deleted`", help, &mut self.reader.problems);
             }
         }
+
         let column = &field.column;
-        let (item, problem, read) = match (item("deleted"), item("set_on_delete")) {
+        let (attribute, purpose, marking) = match (item("deleted"), item("set_on_delete")) {
             (None, None) => return None,
             (Some(own), None) => (own, "mark deleted rows", deleted(own, item("live"), column)),
             (None, Some(own)) => (own, "hold the current time", set_on_delete(own, column)),
             (Some(_), Some(own)) => (own, "have both attributes", Err("keep only `deleted`")),
         };
-        if let Err(help) = read
+        if let Err(help) = marking
             && !field.is_refused()
         {
-            self.error(item.place, format!("`{}` cannot {problem}", column.name), help);
+            self.error(attribute.place, format!("`{}` cannot {purpose}", column.name), help);
         }
-        read.ok()
+        marking.ok()
     }
 
     /// Checks the markings of a table's fields against each other, and against its key.
     pub(super) fn check_markings(&mut self, table: &Table, fields: &[FieldBinding]) {
         let has_soft_delete = fields.iter().any(|field| field.deleted);
-        let mut kinds = Vec::new();
+        // A table may have `deleted` on one flag and on one time.
+        let mut has_flag = false;
+        let mut has_time = false;
+
         for (field, column) in fields.iter().zip(&table.columns) {
             let Some(Marking { written, place, .. }) = field.marking else { continue };
-            let (message, help) = if field.deleted && kinds.contains(&written.is_time()) {
-                ("the table already has a `deleted` column", "keep one flag, one time, or both")
+            let has_same_kind = if written.is_time() { &mut has_time } else { &mut has_flag };
+            let is_embedded = field.access != field.ident;
+
+            if field.deleted && *has_same_kind {
+                let message = "the table already has a `deleted` column";
+                self.error(place, message.to_owned(), "keep one flag, one time, or both");
             } else if written == Mark::Id && copied_key(table, column).is_none() {
-                (
-                    "this column cannot hold the row's id",
-                    "the primary key must be one column, and both must be integers or strings",
-                )
-            // An embedded struct may also serve tables that have a soft delete.
-            } else if !has_soft_delete && field.access == field.ident {
-                ("`set_on_delete` needs a field with `deleted`", "add that, or remove this")
-            } else {
-                kinds.extend(field.deleted.then_some(written.is_time()));
-                continue;
-            };
-            self.error(place, message.to_owned(), help);
+                let help =
+                    "the primary key must be one column, and both must be integers or strings";
+                self.error(place, "this column cannot hold the row's id".to_owned(), help);
+            } else if !has_soft_delete && !is_embedded {
+                // An embedded struct is exempt: it may also serve tables that have a soft delete.
+                let message = "`set_on_delete` needs a field with `deleted`";
+                self.error(place, message.to_owned(), "add that, or remove this");
+            } else if field.deleted {
+                *has_same_kind = true;
+            }
         }
     }
 }

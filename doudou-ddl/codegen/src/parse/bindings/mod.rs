@@ -14,10 +14,11 @@ pub(crate) use deleted::Marking;
 pub use deleted::{Mark, copied_key};
 pub(crate) use types::{Conversion, Storage, ValueType};
 
-use super::field::Member;
+use super::field::{Field, Member};
 use super::problem::{Problem, SourceSpan, locate_all};
 use super::reader::{Gaps, Reader};
 use super::registry::{Target, attribute_items};
+use super::syntax::Item;
 use super::{Diagnostics, ParseError, check, files, manifest, snake_case, sqlx, table};
 use doudou_model::declared::Table;
 use doudou_model::declared::names::same_name;
@@ -35,9 +36,9 @@ pub struct Bindings {
     pub(crate) inputs: Vec<PathBuf>,
     /// Whether the package needs the tables of jobs too.
     pub(crate) has_jobs: bool,
-    /// Whether it needs the table of logins beside those.
+    /// Whether the package also needs the table of logins.
     pub(crate) has_logins: bool,
-    /// Whether it needs the tables of topics beside those of jobs.
+    /// Whether the package also needs the tables of topics.
     pub(crate) has_topics: bool,
     /// Whether the package has the edition.
     pub(crate) has_edition: bool,
@@ -112,31 +113,38 @@ pub(crate) enum FieldSource {
 pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let mut reader = Reader::new(domain, files::Syntax::Keep)?;
     let structs = reader.tables();
+
+    // The checks get tables without a prefix, so that no message contains the placeholder.
     let mut drafts = table::assemble(&mut reader, &structs, "");
     let rounds_decimals = manifest::rounds_decimals(domain);
     check(&mut drafts, manifest::database(domain), rounds_decimals, &mut reader.problems);
     let mut problems = std::mem::take(&mut reader.problems);
+
+    // The generated code needs the placeholder. This second pass only repeats known problems.
     let drafts = table::assemble(&mut reader, &structs, PREFIX);
     reader.problems.clear();
 
     let mut binder = Binder { reader, values: BTreeMap::new(), columns: HashSet::new() };
     let mut tables: Vec<TableBinding> = Vec::new();
-    let mut modules = HashSet::new();
-    let mut names = HashSet::new();
+    let mut module_names = HashSet::new();
+    let mut table_names = HashSet::new();
     for ((id, _), draft) in structs.iter().zip(drafts) {
         let syn::Item::Struct(item) = &*binder.reader.modules.item(*id) else { continue };
-        let span = SourceSpan::new(id.0, item.ident.span());
         let module = snake_case(&draft.ident);
+        let is_new_module = module_names.insert(module.clone());
         // Two structs for one table have been reported already.
-        let is_new_table = names.insert(draft.table.full_name());
-        if !modules.insert(module.clone()) && is_new_table {
+        let is_new_table = table_names.insert(draft.table.full_name());
+        if is_new_table && !is_new_module {
+            let span = SourceSpan::new(id.0, item.ident.span());
             let message = format!("two tables would share the generated module `{module}`");
             binder.error(span, message, "rename one struct; `#[dd(name = \"…\")]` keeps its table");
         }
+
         let mut fields = Vec::new();
         binder.columns.clear();
         let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
         binder.check_markings(&draft.table, &fields);
+
         let public = matches!(item.vis, Visibility::Public(_));
         let docs = docs(&item.attrs);
         let derives = derives(&item.attrs);
@@ -151,8 +159,9 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         });
     }
 
-    // A table then has the same position among all structs as among those of a sync.
+    // Views come last. A sync leaves them out, and each table must keep its position then.
     tables.sort_by_key(|binding| binding.table.is_view);
+
     problems.append(&mut binder.reader.problems);
     let inputs = binder.reader.modules.sources.watched().map(Path::to_owned).collect();
     let mut modules = binder.reader.modules;
@@ -172,6 +181,7 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
     })
 }
 
+/// Returns those of `Debug` and `Clone` that a struct derives.
 fn derives(attributes: &[syn::Attribute]) -> Vec<String> {
     let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
     let tokens =
@@ -182,6 +192,16 @@ fn derives(attributes: &[syn::Attribute]) -> Vec<String> {
         .collect()
 }
 
+/// The struct that declares a field: that of the table, or an embedded one.
+struct Owner<'a> {
+    module: ModuleId,
+    /// The path by which the rest of the crate names the struct.
+    path: &'a str,
+    /// The path from the row to the struct, such as `audit.`. Empty for the table's own struct.
+    access: &'a str,
+}
+
+/// The state while the Rust side of the tables is collected.
 struct Binder {
     reader: Reader,
     /// The domain types seen in columns; `None` if no implementation is generated.
@@ -219,7 +239,8 @@ impl Binder {
 
     /// Describes the last struct of `chain` and appends its columns to `columns`.
     ///
-    /// `chain` lists the embedding structs, outermost first. `shadowed` has their own columns.
+    /// `chain` begins with the table's struct, and each struct in it embeds the next. `shadowed` has
+    /// the columns of the outer structs. `access` is that of [`Owner`].
     fn layout(
         &mut self,
         chain: &[ItemId],
@@ -227,7 +248,12 @@ impl Binder {
         shadowed: &[&str],
         columns: &mut Vec<FieldBinding>,
     ) -> Option<Layout> {
-        let (&id, _) = chain.split_last().filter(|(id, outer)| !outer.contains(id))?;
+        let (&id, outer) = chain.split_last()?;
+        // A struct that contains itself has been reported already.
+        if outer.contains(&id) {
+            return None;
+        }
+        let (module, _) = id;
         let structure = self.reader.structure(id)?;
         let syn::Item::Struct(item) = &*self.reader.modules.item(id) else { return None };
         let mut layout = Layout { path: self.path(id, &item.ident), fields: Vec::new() };
@@ -235,15 +261,19 @@ impl Binder {
             // Fields and members no longer correspond.
             return Some(layout);
         }
+
+        // The parsed struct has one member for each field that isn't skipped, in the same order.
         let mut members = structure.members.iter();
         for field in item.fields.iter().filter(|field| hold(&field.attrs)) {
             let ident = field.ident.as_ref()?;
-            self.require_visible(id.0, field);
+            self.require_visible(module, field);
             let items =
-                attribute_items(id.0, &field.attrs, Target::Field, &mut self.reader.problems);
-            let item = |name: &str| items.iter().find(|item| item.name == name);
-            let skipped = item("skip").is_some() || sqlx::child(&field.attrs).skip;
-            let source = match if skipped { None } else { members.next() } {
+                attribute_items(module, &field.attrs, Target::Field, &mut self.reader.problems);
+            let is_skipped =
+                items.iter().any(|item| item.name == "skip") || sqlx::child(&field.attrs).skip;
+            let member = if is_skipped { None } else { members.next() };
+
+            let source = match member {
                 Some(Member::Embed(inner, _)) => {
                     let own = structure.columns().map(|(_, column)| column);
                     let shadowed: Vec<&str> = shadowed.iter().copied().chain(own).collect();
@@ -252,39 +282,13 @@ impl Binder {
                     let inner = self.layout(&chain, &access, &shadowed, columns);
                     inner.map_or(FieldSource::Default, FieldSource::Embedded)
                 }
-                Some(Member::Column(member))
-                    if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
+                Some(Member::Column(parsed))
+                    if !shadowed.iter().any(|name| same_name(name, &parsed.column.name)) =>
                 {
-                    let marking = self.marking(&items, member);
-                    let local_time =
-                        item("local_time").filter(|item| item.flag(&mut self.reader.problems));
-                    let constant = ident_text(ident).to_uppercase();
-                    // Two fields for one column have been reported already.
-                    let is_new_column = self.columns.insert(member.column.name.to_lowercase());
-                    if is_new_column && columns.iter().any(|other| other.constant == constant) {
-                        self.error(
-                            SourceSpan::new(id.0, ident.span()),
-                            format!("two columns would share the generated constant `{constant}`"),
-                            "rename one field; `#[dd(name = \"…\")]` keeps its column",
-                        );
-                    }
-                    let (ty, conversion) = if member.is_refused() {
-                        (String::new(), Conversion::None)
-                    } else {
-                        self.field_type(id.0, field)
-                    };
-                    columns.push(FieldBinding {
-                        ident: ident.to_string(),
-                        owner: layout.path.clone(),
-                        constant,
-                        access: format!("{access}{ident}"),
-                        ty,
-                        conversion: conversion.clone(),
-                        docs: docs(&field.attrs),
-                        deleted: item("deleted").is_some(),
-                        local_time: local_time.is_some(),
-                        marking,
-                    });
+                    let owner = Owner { module, path: &layout.path, access };
+                    let binding = self.bind_field(&owner, field, ident, &items, parsed, columns);
+                    let conversion = binding.conversion.clone();
+                    columns.push(binding);
                     FieldSource::Column(conversion)
                 }
                 _ => FieldSource::Default,
@@ -292,5 +296,52 @@ impl Binder {
             layout.fields.push((ident.to_string(), source));
         }
         Some(layout)
+    }
+
+    /// Describes a field that is a column. `items` are the arguments of its `#[dd(…)]`, and
+    /// `earlier` has the table's columns so far.
+    fn bind_field(
+        &mut self,
+        owner: &Owner<'_>,
+        field: &syn::Field,
+        ident: &syn::Ident,
+        items: &[Item],
+        parsed: &Field,
+        earlier: &[FieldBinding],
+    ) -> FieldBinding {
+        let marking = self.marking(items, parsed);
+        let local_time = match items.iter().find(|item| item.name == "local_time") {
+            Some(item) => item.flag(&mut self.reader.problems),
+            None => false,
+        };
+
+        let constant = ident_text(ident).to_uppercase();
+        // Two fields for one column have been reported already.
+        let is_new_column = self.columns.insert(parsed.column.name.to_lowercase());
+        if is_new_column && earlier.iter().any(|other| other.constant == constant) {
+            self.error(
+                SourceSpan::new(owner.module, ident.span()),
+                format!("two columns would share the generated constant `{constant}`"),
+                "rename one field; `#[dd(name = \"…\")]` keeps its column",
+            );
+        }
+
+        let (ty, conversion) = if parsed.is_refused() {
+            (String::new(), Conversion::None)
+        } else {
+            self.field_type(owner.module, field)
+        };
+        FieldBinding {
+            ident: ident.to_string(),
+            owner: owner.path.to_owned(),
+            constant,
+            access: format!("{}{ident}", owner.access),
+            ty,
+            conversion,
+            docs: docs(&field.attrs),
+            deleted: items.iter().any(|item| item.name == "deleted"),
+            local_time,
+            marking,
+        }
     }
 }

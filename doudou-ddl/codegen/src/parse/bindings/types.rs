@@ -46,9 +46,11 @@ impl Binder {
         field: &syn::Field,
     ) -> (String, Conversion) {
         let attributes = sqlx::child(&field.attrs);
-        let ty =
-            self.spell(module, attributes.try_from.as_ref().unwrap_or(&field.ty), !attributes.json);
+        let column_type = attributes.try_from.as_ref().unwrap_or(&field.ty);
+        let ty = self.spell(module, column_type, !attributes.json);
+
         if attributes.json {
+            // `None` is stored as `NULL`, so the `Option` stays outside. `rest` has its `>`.
             return match ty.strip_prefix("Option<") {
                 Some(rest) => (format!("Option<db::Json<{rest}>"), Conversion::OptionalJson),
                 None => (format!("db::Json<{ty}>"), Conversion::Json),
@@ -83,15 +85,18 @@ impl Binder {
                 return String::new();
             }
         };
+
         let segments = segments_of(path);
         let mut text = match self.reader.modules.resolve(module, &segments) {
             Some(Resolved::Item(id)) => self.domain_type(id, stored),
             Some(Resolved::Extern(full)) => external(&full),
             None => segments.join("::"),
         };
+
         if let Some(last) = path.segments.last()
             && let PathArguments::AngleBracketed(arguments) = &last.arguments
         {
+            // Only these wrappers leave their content to the column. Others, such as `Json`, encode it.
             let stored =
                 stored && ["Option", "Box", "Vec"].iter().any(|wrapper| last.ident == wrapper);
             let arguments = arguments.args.iter().map(|argument| match argument {
@@ -103,6 +108,7 @@ impl Binder {
         text
     }
 
+    /// Returns the source text at a span.
     fn source(&self, module: ModuleId, span: proc_macro2::Span) -> String {
         let modules = &self.reader.modules;
         let text = modules.sources.text(modules.file(module));
@@ -128,6 +134,9 @@ impl Binder {
         path
     }
 
+    /// Returns the stored form of a type, or `None` if it gets no implementation of `Value`.
+    ///
+    /// The content of an alias or a transparent struct is spelled only to record the types in it.
     fn storage(&mut self, module: ModuleId, item: &Item) -> Option<Storage> {
         match item {
             Item::Type(alias) if matches!(*alias.ty, Type::Path(_)) => {

@@ -34,10 +34,14 @@ impl StoredTypes {
 
 /// Returns the values of an argument of `#[serde(…)]`. That of a flag is empty.
 fn serde(attributes: &[Attribute], name: &str) -> Vec<String> {
-    let all = sqlx::arguments(attributes, "serde").into_iter();
-    all.filter(|(own, ..)| own == name).map(|(_, value, _)| value.unwrap_or_default()).collect()
+    sqlx::arguments(attributes, "serde")
+        .into_iter()
+        .filter(|argument| argument.name == name)
+        .map(|argument| argument.value.unwrap_or_default())
+        .collect()
 }
 
+/// Whether `#[serde(…)]` has one of these arguments.
 fn has_any(attributes: &[Attribute], names: &[&str]) -> bool {
     names.iter().any(|name| !serde(attributes, name).is_empty())
 }
@@ -49,43 +53,55 @@ fn member(
     outer: &[Attribute],
     shape: Shape,
 ) -> Option<Member> {
-    let rule = serde(outer, "rename_all").concat();
-    let rule = RenameRule::ALL.into_iter().find(|(name, _)| *name == rule);
-    let name = rule.map_or_else(|| ident_text(ident), |(_, rule)| rule.apply(&ident_text(ident)));
-    (hold(own) && !has_any(own, &["skip", "skip_deserializing"])).then(|| Member {
-        names: [vec![serde(own, "rename").pop().unwrap_or(name)], serde(own, "alias")].concat(),
-        shape: if has_any(own, &["with", "deserialize_with"]) && shape.optional().is_none() {
-            Shape::Unknown
-        } else {
-            shape
-        },
+    if !hold(own) || has_any(own, &["skip", "skip_deserializing"]) {
+        return None;
+    }
+
+    let rule_name = serde(outer, "rename_all").concat();
+    let default_name = match RenameRule::ALL.into_iter().find(|(name, _)| *name == rule_name) {
+        Some((_, rule)) => rule.apply(&ident_text(ident)),
+        None => ident_text(ident),
+    };
+    // The Rust type doesn't show what custom code reads. An `Option` keeps its shape all the same,
+    // so that the member still counts as optional.
+    let is_opaque = has_any(own, &["with", "deserialize_with"]) && shape.optional().is_none();
+
+    Some(Member {
+        name: serde(own, "rename").pop().unwrap_or(default_name),
+        aliases: serde(own, "alias"),
+        shape: if is_opaque { Shape::Unknown } else { shape },
         is_lenient: has_any(own, &["default", "other"]) || has_any(outer, &["default"]),
     })
 }
 
 /// Returns the discriminants of a `repr` enum, if all are literals.
 fn numbers(item: &ItemEnum) -> Option<BTreeSet<i128>> {
-    fn literal(value: &Expr) -> Option<i128> {
-        match value {
-            Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => number.base10_parse().ok(),
-            Expr::Unary(unary) if matches!(unary.op, UnOp::Neg(_)) => Some(-literal(&unary.expr)?),
-            _ => None,
-        }
-    }
     types::representation(item)?;
-    let mut last = -1;
-    let variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
-    variants
-        .map(|variant| {
-            last = variant
-                .discriminant
-                .as_ref()
-                .map_or(Some(last + 1), |(_, value)| literal(value))?;
-            Some(last)
-        })
-        .collect()
+    let mut numbers = BTreeSet::new();
+    let mut previous = -1;
+    for variant in item.variants.iter().filter(|variant| hold(&variant.attrs)) {
+        let number = match &variant.discriminant {
+            Some((_, value)) => integer_literal(value)?,
+            None => previous + 1,
+        };
+        numbers.insert(number);
+        previous = number;
+    }
+    Some(numbers)
 }
 
+/// Returns the value of an integer literal, which may have a minus sign.
+fn integer_literal(value: &Expr) -> Option<i128> {
+    match value {
+        Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => number.base10_parse().ok(),
+        Expr::Unary(unary) if matches!(unary.op, UnOp::Neg(_)) => {
+            Some(-integer_literal(&unary.expr)?)
+        }
+        _ => None,
+    }
+}
+
+/// The state while the stored types of a domain are collected.
 struct Shapes {
     reader: Reader,
     found: StoredTypes,
@@ -103,50 +119,72 @@ impl Shapes {
                     continue;
                 }
             };
-            let is_own = |syntax: &&syn::Field| {
+
+            // The parsed field has only the column's type, so the Rust type comes from its syntax.
+            let syntax = item.fields.iter().find(|syntax| {
                 hold(&syntax.attrs)
-                    && syntax.ident.iter().any(|ident| ident_text(ident) == field.ident)
-            };
-            let shape = self.shape(id.0, &item.fields.iter().find(is_own)?.ty);
-            let shape = match (&field.column.ty, shape.optional().unwrap_or(&shape)) {
-                (declared::Type::Int { .. }, Shape::Item(id))
-                    if let Item::Enum(item) = &*self.reader.modules.item(*id) =>
-                {
-                    numbers(item).map_or(Shape::Unknown, Shape::Numbers)
-                }
-                // A list has the labels of an enum, not its JSON.
-                (declared::Type::List(element), _)
-                    if matches!(**element, declared::Type::Enum { .. }) =>
-                {
-                    continue;
-                }
-                (
-                    declared::Type::Int { .. } | declared::Type::Json | declared::Type::List(_),
-                    shape,
-                ) => shape.clone(),
-                _ => continue,
-            };
-            self.found.columns.insert((table.full_name(), field.column.name.clone()), shape);
+                    && syntax.ident.as_ref().is_some_and(|ident| ident_text(ident) == field.ident)
+            })?;
+            let shape = self.shape(id.0, &syntax.ty);
+            if let Some(shape) = self.stored_shape(&field.column.ty, &shape) {
+                self.found.columns.insert((table.full_name(), field.column.name.clone()), shape);
+            }
         }
         Some(())
     }
 
+    /// Returns the shape of the values in a column of the type `ty`, whose field has `field_shape`.
+    /// Returns `None` unless the column holds integers or JSON.
+    fn stored_shape(&self, ty: &declared::Type, field_shape: &Shape) -> Option<Shape> {
+        // The outer `Option` is the column's `NULL`, and no part of a stored value.
+        let shape = field_shape.optional().unwrap_or(field_shape);
+        match (ty, shape) {
+            (declared::Type::Int { .. }, Shape::Item(id))
+                if let Item::Enum(item) = &*self.reader.modules.item(*id) =>
+            {
+                Some(numbers(item).map_or(Shape::Unknown, Shape::Numbers))
+            }
+            // A list has the labels of an enum, not its JSON.
+            (declared::Type::List(element), _)
+                if matches!(**element, declared::Type::Enum { .. }) =>
+            {
+                None
+            }
+            (declared::Type::Int { .. } | declared::Type::Json | declared::Type::List(_), _) => {
+                Some(shape.clone())
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the shape of a Rust type, and records the types of the package that it contains.
     fn shape(&mut self, module: ModuleId, ty: &Type) -> Shape {
         let path = match ty {
             Type::Path(path) => &path.path,
             Type::Tuple(tuple) => return self.tuple(module, tuple.elems.iter().collect()),
             _ => return Shape::Unknown,
         };
-        if let Some(id) = self.reader.resolve(module, &segments_of(path)) {
-            if !self.found.items.contains_key(&id) {
-                // Inserted first, so that a recursive type ends the recursion.
-                self.found.items.insert(id, Shape::Unknown);
-                let shape = self.item(id);
-                self.found.items.insert(id, shape);
-            }
-            let is_alias = matches!(*self.reader.modules.item(id), Item::Type(_));
-            return if is_alias { self.found.items[&id].clone() } else { Shape::Item(id) };
+        match self.reader.resolve(module, &segments_of(path)) {
+            Some(id) => self.own_type(id),
+            None => self.foreign_type(module, path),
         }
+    }
+
+    /// Records a type of the package, and returns a reference to it. An alias is replaced by its
+    /// target.
+    fn own_type(&mut self, id: ItemId) -> Shape {
+        if !self.found.items.contains_key(&id) {
+            // Inserted first, so that a recursive type ends the recursion.
+            self.found.items.insert(id, Shape::Unknown);
+            let shape = self.item(id);
+            self.found.items.insert(id, shape);
+        }
+        let is_alias = matches!(*self.reader.modules.item(id), Item::Type(_));
+        if is_alias { self.found.items[&id].clone() } else { Shape::Item(id) }
+    }
+
+    /// Returns the shape of a primitive type, or of a type of another crate.
+    fn foreign_type(&mut self, module: ModuleId, path: &syn::Path) -> Shape {
         let Some(last) = path.segments.last() else { return Shape::Unknown };
         let mut arguments = Vec::new();
         if let PathArguments::AngleBracketed(list) = &last.arguments {
@@ -156,6 +194,8 @@ impl Shapes {
                 }
             }
         }
+
+        // Types with the same JSON get one name, and a wrapper has the JSON of its content.
         let name = ident_text(&last.ident);
         let name = match &*name {
             "Json" | "Box" | "Arc" | "Rc" | "Cow" => {
@@ -179,7 +219,9 @@ impl Shapes {
         )
     }
 
+    /// Reads the definition of a type of the package.
     fn item(&mut self, id: ItemId) -> Shape {
+        // With these attributes of serde, the members don't show which documents a type reads.
         const CUSTOM: &[&str] = &["from", "try_from", "untagged"];
         match &*self.reader.modules.item(id) {
             Item::Type(alias) => self.shape(id.0, &alias.ty),
@@ -199,7 +241,9 @@ impl Shapes {
         }
     }
 
+    /// Returns the shape of the fields of a struct or a variant, whose attributes are `outer`.
     fn fields(&mut self, module: ModuleId, fields: &Fields, outer: &[Attribute]) -> Shape {
+        // serde writes unnamed fields as a tuple, and a single one as its value.
         if !matches!(fields, Fields::Named(_)) || has_any(outer, &["transparent"]) {
             let types: Vec<_> = fields.iter().map(|field| &field.ty).collect();
             return if let [only] = types[..] {
@@ -208,20 +252,18 @@ impl Shapes {
                 self.tuple(module, types)
             };
         }
+
         let mut members = Vec::new();
         for field in fields {
             let shape = self.shape(module, &field.ty);
-            if !has_any(&field.attrs, &["flatten"]) {
-                members.extend(
-                    field
-                        .ident
-                        .as_ref()
-                        .and_then(|ident| member(ident, &field.attrs, outer, shape)),
-                );
-            } else if let Shape::Item(id) = shape
-                && let Shape::Struct { members: inner, .. } = &self.found.items[&id]
-            {
-                members.extend_from_slice(inner);
+            if has_any(&field.attrs, &["flatten"]) {
+                if let Shape::Item(id) = shape
+                    && let Shape::Struct { members: inner, .. } = &self.found.items[&id]
+                {
+                    members.extend_from_slice(inner);
+                }
+            } else if let Some(ident) = &field.ident {
+                members.extend(member(ident, &field.attrs, outer, shape));
             }
         }
         Shape::Struct { members, denies_others: has_any(outer, &["deny_unknown_fields"]) }

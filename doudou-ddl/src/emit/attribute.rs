@@ -104,11 +104,18 @@ pub(super) fn literal(text: &str) -> String {
 /// Formats `#[name(…)]`. Continuation lines are indented by `indent` columns.
 pub(super) fn attribute(name: &str, items: &[Item], indent: usize) -> String {
     let room = LINE.saturating_sub(indent + "#[()]".len() + name.len() + 1);
-    // rustfmt lets derives fill their line.
-    match arguments(items) {
-        line if name != "derive" || line.width() + indent + 5 > LINE => {}
-        line if line.width() + 3 <= room => return format!("#[derive({line})]"),
-        line => return format!("#[derive(\n{0:indent$}    {line},\n{0:indent$})]", ""),
+
+    // rustfmt lets derives fill their line, and splits them up only if no line can hold them.
+    if name == "derive" {
+        let line = arguments(items);
+        // A line of their own also has four more spaces and a trailing comma.
+        let fits_own_line = line.width() + indent + 5 <= LINE;
+        if fits_own_line && line.width() + 3 <= room {
+            return format!("#[derive({line})]");
+        }
+        if fits_own_line {
+            return format!("#[derive(\n{0:indent$}    {line},\n{0:indent$})]", "");
+        }
     }
     format!("#[{name}({})]", laid_out(items, indent, room))
 }
@@ -119,19 +126,23 @@ fn arguments(items: &[Item]) -> String {
 
 /// Formats an argument list on one line, or with one item per line.
 fn laid_out(items: &[Item], indent: usize, room: usize) -> String {
+    // A sole list keeps its brackets next to the outer ones, and wraps its own items.
+    if let [sole @ Item::List(..)] = items {
+        return sole.laid_out(indent, room);
+    }
+
     let line = arguments(items);
     let widest = if items.len() == 1 { room } else { room.min(ITEMS) };
-    match items {
-        [sole @ Item::List(..)] => sole.laid_out(indent, room),
-        _ if line.width() <= widest => line,
-        _ => {
-            let inner = indent + 4;
-            let room = LINE.saturating_sub(inner + 1);
-            let lines =
-                items.iter().map(|item| format!("{:inner$}{}", "", item.laid_out(inner, room)));
-            format!("\n{}\n{:indent$}", lines.collect::<Vec<_>>().join(",\n"), "")
-        }
+    if line.width() <= widest {
+        return line;
     }
+
+    let inner = indent + 4;
+    // One column stays free for the comma.
+    let room = LINE.saturating_sub(inner + 1);
+    let lines: Vec<_> =
+        items.iter().map(|item| format!("{:inner$}{}", "", item.laid_out(inner, room))).collect();
+    format!("\n{}\n{:indent$}", lines.join(",\n"), "")
 }
 
 #[cfg(test)]

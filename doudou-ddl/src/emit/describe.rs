@@ -34,7 +34,7 @@ pub(super) struct Field {
     /// The field type without `Option`.
     pub(super) ty: RustType,
     pub(super) nullable: bool,
-    /// Whether the field names its column in any case, because its struct has `rename_all`.
+    /// Whether the field always gets `#[sqlx(rename)]`, because its struct has `rename_all`.
     pub(super) states_column: bool,
     /// The enum of this column alone.
     pub(super) own_enum: Option<Enum>,
@@ -68,6 +68,7 @@ pub(super) fn describe(table: &Table, naming: &mut Naming<'_>) -> Struct {
     options.extend(table_items(table, naming));
     let (doc, comment) = doc_or_attribute(&table.comment);
     options.extend(comment);
+
     let mut keys = keys::place(table, naming);
     let columns: Vec<_> = table.columns.iter().collect();
     let mut fields = fields(table, &columns, &mut Names::default(), naming);
@@ -85,7 +86,9 @@ pub(super) fn fields(
     naming: &mut Naming<'_>,
 ) -> Vec<Field> {
     let mut fields: Vec<_> = columns.iter().map(|column| field(table, column, naming)).collect();
-    // `created_at` keeps its name, even after `createdAt`.
+
+    // Fields that have the names of their columns choose first. So `created_at` keeps its name, even
+    // if the column `createdAt` precedes it.
     let mut order: Vec<_> = fields.iter_mut().collect();
     order.sort_by_key(|field| field.is_renamed());
     for field in order {
@@ -113,8 +116,10 @@ impl Field {
 
 /// Describes a column as a field, and names its enum.
 pub(super) fn field(table: &Table, column: &Column, naming: &mut Naming<'_>) -> Field {
-    let not_null = flag("not_null", naming.is_optional(table, column));
+    let is_optional = naming.is_optional(table, column);
+
     let (own_enum, shared_enum) = match types::element(&column.ty) {
+        // An enum type without a name belongs to this column alone.
         Type::Enum { name, labels } if name.name.is_empty() => {
             let of_struct = naming.structs.get(&table.full_name()).map_or("", String::as_str);
             let name = naming.types.unique(names::of_enum(of_struct, &column.name), "");
@@ -123,24 +128,26 @@ pub(super) fn field(table: &Table, column: &Column, naming: &mut Naming<'_>) -> 
         Type::Enum { name, labels } => (None, Some(naming.enumeration(name, labels))),
         _ => (None, None),
     };
-    let of_enum = own_enum
-        .as_ref()
-        .map(|enumeration| &enumeration.name)
-        .or(shared_enum.as_ref().map(|shared| &shared.name));
+    let enum_name = match (&own_enum, &shared_enum) {
+        (Some(own), _) => own.name.as_str(),
+        (None, Some(shared)) => shared.name.as_str(),
+        (None, None) => "",
+    };
+
     let (doc, comment) = doc_or_attribute(&column.comment);
+    let mut items = column_items(column);
+    items.extend(flag("not_null", is_optional));
+    items.extend(flag("tenant", column.is_tenant));
+    items.extend(comment);
+
     Field {
         column: column.name.clone(),
         name: names::of_field(&column.name),
         doc,
-        nullable: column.nullable || not_null.is_some(),
+        nullable: column.nullable || is_optional,
         states_column: false,
-        items: column_items(column)
-            .into_iter()
-            .chain(not_null)
-            .chain(flag("tenant", column.is_tenant))
-            .chain(comment)
-            .collect(),
-        ty: types::rust_type(&column.ty, of_enum.map_or("", String::as_str)),
+        items,
+        ty: types::rust_type(&column.ty, enum_name),
         own_enum,
         shared_enum,
     }
@@ -184,8 +191,12 @@ pub(super) fn table_items(table: &Table, naming: &Naming<'_>) -> Vec<Item> {
     let partition_of = table.partition_of.as_ref().map(|(name, values)| {
         Item::list("partition_of", vec![parent(name), Item::text("values", values)])
     });
-    let inherits = (!table.inherits.is_empty())
-        .then(|| Item::list("inherits", table.inherits.iter().map(parent).collect()));
+    let inherits = if table.inherits.is_empty() {
+        None
+    } else {
+        Some(Item::list("inherits", table.inherits.iter().map(parent).collect()))
+    };
+
     let items = [
         flag("view", table.is_view),
         optional("schema", table.namespace.as_ref()),
@@ -209,16 +220,20 @@ pub(super) fn target(table: &TableName, naming: &Naming<'_>) -> String {
 
 /// Converts an SQL comment to a doc comment, or to an attribute if a doc comment would change it.
 pub(super) fn doc_or_attribute(comment: &str) -> (Option<String>, Option<Item>) {
-    // rustc rejects bidirectional controls in comments and carriage returns in doc comments.
-    let odd =
-        |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    match comment {
-        "" => (None, None),
-        _ if comment.trim() != comment || comment.contains(odd) => {
-            (None, Some(Item::text("comment", comment)))
-        }
-        _ => (Some(comment.to_owned()), None),
+    if comment.is_empty() {
+        return (None, None);
     }
+    // The parser trims doc comments.
+    if comment.trim() != comment || comment.contains(is_unfit_for_docs) {
+        return (None, Some(Item::text("comment", comment)));
+    }
+    (Some(comment.to_owned()), None)
+}
+
+/// Whether a character can't stand in a doc comment of one line. rustc rejects bidirectional
+/// controls in comments, and carriage returns in doc comments.
+fn is_unfit_for_docs(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Returns a unique variant name for each label.

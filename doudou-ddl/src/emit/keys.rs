@@ -23,59 +23,84 @@ impl Placed {
     fn on_field(&mut self, column: &str, item: Item) {
         self.fields.entry(column.to_owned()).or_default().push(item);
     }
+
+    fn add_primary_key(&mut self, key: &Index, table: &Table) {
+        if spans_tenants(key, table) {
+            // In the short form `pk(a, b)`, the word `across_tenants` would be read as a column.
+            self.of_table.push(with_across_tenants(index_on_struct(key), key, table));
+        } else if fits_on_fields(key, table) {
+            for column in key.columns() {
+                self.on_field(column, index_on_field(key));
+            }
+        } else {
+            self.of_table.push(primary_key(key));
+        }
+    }
+
+    fn add_indexes(&mut self, table: &Table) {
+        let (on_struct, on_fields) = table.indexes.split_at(table.first_index_on_field());
+        for index in on_struct {
+            self.of_table.push(with_across_tenants(index_on_struct(index), index, table));
+        }
+        for index in on_fields {
+            for column in index.columns() {
+                self.on_field(column, with_across_tenants(index_on_field(index), index, table));
+            }
+        }
+    }
+
+    /// Puts each key of one column on that column's field, and all others on the struct.
+    fn add_foreign_keys(&mut self, table: &Table, naming: &Naming<'_>) {
+        for key in &table.foreign_keys {
+            match (&*key.columns, &*key.references) {
+                ([column], [referenced]) if table.column(column).is_some() => {
+                    self.on_field(column, references(key, referenced, naming));
+                }
+                _ => self.of_table.push(foreign_key(key, naming)),
+            }
+        }
+    }
+
+    /// Puts each check on the field of its column if possible. A field takes only one check, and
+    /// that can have no name or option.
+    fn add_checks(&mut self, table: &Table) {
+        let mut checked_columns = BTreeSet::new();
+        for check in &table.checks {
+            let items = check_items(check);
+            let has_only_condition = items.len() == 1;
+            if let Some(column) = check.column.as_deref()
+                && table.column(column).is_some()
+                && has_only_condition
+                && checked_columns.insert(column)
+            {
+                self.on_field(column, Item::text("check", &check.expression));
+            } else {
+                self.of_table.push(Item::list("check", items));
+            }
+        }
+    }
 }
 
 /// Distributes keys and checks. Parsing restores the order of the indexes: struct attributes first,
 /// then the fields in order.
 pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
     let mut placed = Placed::default();
-    match &table.primary_key {
-        Some(key) if spans_tenants(key, table) => {
-            placed.of_table.push(with_reach(index_on_struct(key), key, table));
-        }
-        Some(key) if fits_on_fields(key, table) => {
-            key.columns().for_each(|column| placed.on_field(column, index_on_field(key)));
-        }
-        Some(key) => placed.of_table.push(primary_key(key)),
-        None => {}
+    if let Some(key) = &table.primary_key {
+        placed.add_primary_key(key, table);
     }
-    let (on_struct, on_fields) = table.indexes.split_at(table.first_index_on_field());
-    placed
-        .of_table
-        .extend(on_struct.iter().map(|index| with_reach(index_on_struct(index), index, table)));
-    for index in on_fields {
-        index.columns().for_each(|column| {
-            placed.on_field(column, with_reach(index_on_field(index), index, table));
-        });
+    placed.add_indexes(table);
+    placed.add_foreign_keys(table, naming);
+    placed.add_checks(table);
+    for exclusion in &table.exclusions {
+        let items =
+            vec![Item::text("name", &exclusion.name), Item::text("sql", &exclusion.definition)];
+        placed.of_table.push(Item::list("exclude", items));
     }
-    for key in &table.foreign_keys {
-        match (&*key.columns, &*key.references) {
-            ([column], [referenced]) if table.column(column).is_some() => {
-                placed.on_field(column, references(key, referenced, naming));
-            }
-            _ => placed.of_table.push(foreign_key(key, naming)),
-        }
-    }
-    // A field takes one check, which has only a condition.
-    let mut checked = BTreeSet::new();
-    for check in &table.checks {
-        let items = check_items(check);
-        let column = check.column.as_deref().filter(|column| table.column(column).is_some());
-        match column.filter(|column| items.len() == 1 && checked.insert(*column)) {
-            Some(column) => placed.on_field(column, Item::text("check", &check.expression)),
-            None => placed.of_table.push(Item::list("check", items)),
-        }
-    }
-    placed.of_table.extend(table.exclusions.iter().map(|exclusion| {
-        Item::list(
-            "exclude",
-            vec![Item::text("name", &exclusion.name), Item::text("sql", &exclusion.definition)],
-        )
-    }));
     placed
 }
 
-/// Whether a key of a table with tenants is unique among the rows of all.
+/// Whether a key of a table with tenants is unique across all of them, and so needs
+/// `across_tenants`.
 fn spans_tenants(index: &Index, table: &Table) -> bool {
     let mut columns = index.columns().filter_map(|name| table.column(name));
     index.kind <= IndexKind::Unique
@@ -85,10 +110,12 @@ fn spans_tenants(index: &Index, table: &Table) -> bool {
 }
 
 /// Adds `across_tenants` to the item of an index that needs it.
-fn with_reach(item: Item, index: &Index, table: &Table) -> Item {
+fn with_across_tenants(item: Item, index: &Index, table: &Table) -> Item {
+    if !spans_tenants(index, table) {
+        return item;
+    }
     let across = vec![Item::plain("across_tenants")];
     match item {
-        _ if !spans_tenants(index, table) => item,
         Item::Plain(name) => Item::List(name, across),
         Item::List(name, items) => Item::List(name, [items, across].concat()),
     }
@@ -96,14 +123,25 @@ fn with_reach(item: Item, index: &Index, table: &Table) -> Item {
 
 /// Whether `pk` on each field fully describes the primary key.
 fn fits_on_fields(key: &Index, table: &Table) -> bool {
-    let position = |part: &IndexPart| {
-        let is_plain = *part == IndexPart::new(part.key.clone());
-        let IndexKey::Column(name) = &part.key else { return None };
-        table.columns.iter().position(|column| column.name == *name).filter(|_| is_plain)
-    };
-    let positions: Option<Vec<_>> = key.parts.iter().map(position).collect();
-    let declares_no_more = key.parts.len() == 1 || !key.is_named && options(key).is_empty();
-    declares_no_more && positions.is_some_and(|positions| positions.is_sorted())
+    // A name or an option would have to be repeated on each field.
+    if key.parts.len() != 1 && (key.is_named || !options(key).is_empty()) {
+        return false;
+    }
+
+    // Without `order`, the key gets its columns in the order of the fields.
+    let positions: Option<Vec<_>> =
+        key.parts.iter().map(|part| position_of_plain_column(part, table)).collect();
+    positions.is_some_and(|positions| positions.is_sorted())
+}
+
+/// Returns the position of a key part's column. Returns `None` for an expression, and for a part with
+/// options.
+fn position_of_plain_column(part: &IndexPart, table: &Table) -> Option<usize> {
+    let IndexKey::Column(name) = &part.key else { return None };
+    if *part != IndexPart::new(part.key.clone()) {
+        return None;
+    }
+    table.columns.iter().position(|column| column.name == *name)
 }
 
 /// Returns the word that declares a kind of index.
@@ -136,6 +174,7 @@ fn index_on_field(index: &Index) -> Item {
     }
 }
 
+/// Writes `index(name = "…", columns(a, b), …)`.
 fn index_on_struct(index: &Index) -> Item {
     let columns = Item::list("columns", index.parts.iter().map(part).collect());
     let items = name(&index.name, index.is_named).into_iter().chain([columns]);
@@ -153,6 +192,7 @@ fn primary_key(key: &Index) -> Item {
     Item::list("pk", items.chain(options).collect())
 }
 
+/// Writes a key part, such as `a(10) desc` or `expr = "lower(a)"`.
 fn part(part: &IndexPart) -> Item {
     let mut text = match &part.key {
         IndexKey::Column(name) => word(name),
@@ -176,6 +216,7 @@ fn part_options(part: &IndexPart) -> impl Iterator<Item = Item> {
 
 /// Returns the options of an index.
 fn options(index: &Index) -> Vec<Item> {
+    // A primary key or a deferrable index is always a constraint, so it needs no `constraint`.
     let is_implied = index.kind == IndexKind::Primary || index.deferral != Deferral::Never;
     let items = [
         optional("method", index.method.as_ref()),
@@ -216,8 +257,11 @@ fn words(names: &[String]) -> String {
 
 /// Writes `name(a, b)`, if there are columns.
 fn column_list(name: &str, columns: &[String]) -> Option<Item> {
+    if columns.is_empty() {
+        return None;
+    }
     let items = columns.iter().map(|column| Item::plain(word(column)));
-    (!columns.is_empty()).then(|| Item::list(name, items.collect()))
+    Some(Item::list(name, items.collect()))
 }
 
 /// Writes the referenced table. With `schema`, a name gets no prefix.
@@ -236,6 +280,7 @@ fn references(key: &ForeignKey, referenced: &str, naming: &Naming<'_>) -> Item {
     Item::list("references", items.chain(rules(key, naming)).collect())
 }
 
+/// Writes a foreign key as the struct attribute `foreign_key(columns(…), references(…), …)`.
 fn foreign_key(key: &ForeignKey, naming: &Naming<'_>) -> Item {
     let parent = parent(key, naming);
     let referenced = words(&key.references);
@@ -250,9 +295,11 @@ fn foreign_key(key: &ForeignKey, naming: &Naming<'_>) -> Item {
 fn rules(key: &ForeignKey, naming: &Naming<'_>) -> impl Iterator<Item = Item> {
     let action =
         |name, action: Option<Action>| Some(Item::text(name, &action?.as_sql().to_lowercase()));
+    // The parent's struct states its schema itself.
     let has_struct = naming.structs.contains_key(&key.parent);
+    let schema = if has_struct { None } else { key.parent.namespace.as_ref() };
     let items = [
-        optional("schema", key.parent.namespace.as_ref().filter(|_| !has_struct)),
+        optional("schema", schema),
         action("on_delete", key.on_delete),
         column_list("on_delete_sets", &key.on_delete_sets),
         action("on_update", key.on_update),

@@ -10,6 +10,7 @@ use super::render;
 #[derive(Debug, Default)]
 pub(super) struct Lines {
     modules: Vec<String>,
+    /// Each module's name with its `pub use` line.
     uses: Vec<(String, String)>,
 }
 
@@ -44,11 +45,14 @@ pub(super) fn order(one: &str, other: &str) -> Ordering {
     let mut b = other;
     loop {
         let (Some(x), Some(y)) = (a.chars().next(), b.chars().next()) else {
+            // If both names end here, they can differ only in leading zeros.
             return a.len().cmp(&b.len()).then_with(|| one.cmp(other));
         };
+
         if x.is_ascii_digit() && y.is_ascii_digit() {
             let (number_a, rest_a) = number(a);
             let (number_b, rest_b) = number(b);
+            // Without leading zeros, the longer number is the larger one.
             let value_a = number_a.trim_start_matches('0');
             let value_b = number_b.trim_start_matches('0');
             let by_value = value_a.len().cmp(&value_b.len()).then_with(|| value_a.cmp(value_b));
@@ -59,6 +63,7 @@ pub(super) fn order(one: &str, other: &str) -> Ordering {
             b = rest_b;
             continue;
         }
+
         let by_char = rank(x).cmp(&rank(y));
         if by_char != Ordering::Equal {
             return by_char;

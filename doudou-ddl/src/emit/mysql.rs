@@ -65,8 +65,10 @@ pub fn update_understood(
         Err(ParseError::NotFound { .. }) => Parsed::default(),
         parsed => parsed?,
     };
-    let tables = |structs| describe(&structs, actual, prefix, server, mapping(domain));
-    let fresh = overwrite.then(|| tables(Structs::default()));
+
+    let describe_with = |structs| describe(&structs, actual, prefix, server, mapping(domain));
+    // Regenerated files don't keep the spelling of the existing structs.
+    let fresh = if overwrite { Some(describe_with(Structs::default())) } else { None };
     let structs = Structs { declared: &parsed.declared, lowered: Some(&parsed.schema), understood };
-    update_declared(domain, prefix, &parsed, &tables(structs), fresh.as_deref())
+    update_declared(domain, prefix, &parsed, &describe_with(structs), fresh.as_deref())
 }

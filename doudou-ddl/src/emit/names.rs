@@ -38,11 +38,11 @@ fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut before = ' ';
     for c in name.chars() {
-        let parts = c == '_' || !is_legal(c);
-        if parts || (c.is_uppercase() && before.is_lowercase()) {
+        let is_separator = c == '_' || !is_legal(c);
+        if is_separator || (c.is_uppercase() && before.is_lowercase()) {
             words.push(String::new());
         }
-        if !parts && let Some(word) = words.last_mut() {
+        if !is_separator && let Some(word) = words.last_mut() {
             word.push(c);
         }
         before = c;
@@ -64,21 +64,23 @@ fn is_legal(c: char) -> bool {
 pub(super) fn upper_camel(name: &str, otherwise: &str) -> String {
     let mut camel = String::with_capacity(name.len());
     for word in words(name) {
-        let digits = (
-            camel.ends_with(|c: char| c.is_ascii_digit()),
-            word.starts_with(|c: char| c.is_ascii_digit()),
-        );
-        if digits == (true, true) {
+        // Two numbers must not merge into one: `t_2_3` becomes `T2_3`.
+        if camel.ends_with(|c: char| c.is_ascii_digit())
+            && word.starts_with(|c: char| c.is_ascii_digit())
+        {
             camel.push('_');
         }
+
         let mut chars = word.chars();
         camel.extend(chars.next().into_iter().flat_map(char::to_uppercase));
+        // A word in capitals keeps only its first capital: `ID` becomes `Id`.
         if word.chars().any(char::is_lowercase) {
             camel.push_str(chars.as_str());
         } else {
             camel.extend(chars.flat_map(char::to_lowercase));
         }
     }
+
     if camel.is_empty() {
         return otherwise.to_owned();
     }
@@ -87,6 +89,7 @@ pub(super) fn upper_camel(name: &str, otherwise: &str) -> String {
     }
     match camel.as_str() {
         "Self" => "Self_".to_owned(),
+        // An identifier can't begin with a digit, so it gets the initial of `otherwise`: `T2fa`.
         _ => format!("{}{camel}", otherwise.get(..1).unwrap_or("N")),
     }
 }
@@ -101,6 +104,7 @@ pub(super) fn of_named_enum(ty: &str) -> String {
     avoiding_taken(upper_camel(ty, "Enum"), "Enum")
 }
 
+/// Adds `suffix` to a type's name if generated files need that name for another purpose.
 fn avoiding_taken(name: String, suffix: &str) -> String {
     if TAKEN.contains(&&*name) || name == "Self_" {
         format!("{}{suffix}", name.trim_end_matches('_'))
@@ -116,14 +120,16 @@ pub(super) fn of_enum(of_struct: &str, column: &str) -> String {
 
 /// Returns a table's module name. It is ASCII because rustc requires that of module files.
 pub(super) fn of_module(table: &str) -> String {
-    let ascii = table.chars().fold(String::new(), |mut name, c| {
-        if c.is_ascii() || !is_legal(c) {
-            name.push(c);
+    let mut ascii = String::new();
+    for c in table.chars() {
+        // A letter of another script becomes its code point. `snake` removes illegal characters.
+        if !c.is_ascii() && is_legal(c) {
+            ascii += &format!("_u{:x}_", u32::from(c));
         } else {
-            name.extend(format!("_u{:x}_", u32::from(c)).chars());
+            ascii.push(c);
         }
-        name
-    });
+    }
+
     let snake = snake(&ascii, "table");
     if is_identifier(&snake) && !is_reserved_here(&snake) {
         snake
@@ -137,21 +143,28 @@ pub(super) fn of_module(table: &str) -> String {
 /// The name of a column's field, `r#` included.
 pub(super) fn of_field(column: &str) -> String {
     // A name that rustc accepts as snake case is unchanged.
-    let small = column.chars().all(|c| is_legal(c) && !c.is_uppercase());
-    let snake = if small && !column.trim_matches('_').contains("__") {
+    let is_lowercase = column.chars().all(|c| is_legal(c) && !c.is_uppercase());
+    let snake = if is_lowercase && !column.trim_matches('_').contains("__") {
         column.to_owned()
     } else {
         snake(column, "column")
     };
+    if is_identifier(&snake) {
+        return snake;
+    }
+
+    // Most keywords can be raw identifiers. Others, such as `self`, get an underscore.
     let raw = format!("r#{snake}");
-    match () {
-        () if is_identifier(&snake) => snake,
-        () if is_identifier(&raw) => raw,
-        () if snake.starts_with(|c: char| c.is_numeric()) => format!("_{snake}"),
-        () => format!("{snake}_"),
+    if is_identifier(&raw) {
+        raw
+    } else if snake.starts_with(|c: char| c.is_numeric()) {
+        format!("_{snake}")
+    } else {
+        format!("{snake}_")
     }
 }
 
+/// Converts `group by` to `group_by`. Returns `otherwise` if the name has no valid character.
 fn snake(name: &str, otherwise: &str) -> String {
     let snake = words(name).join("_").to_lowercase();
     if snake.is_empty() { otherwise.to_owned() } else { snake }

@@ -51,17 +51,26 @@ impl Home {
     }
 }
 
+/// Returns the words in the expressions and the stated column types of the tables.
+fn words_in_sql(tables: &[Table]) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    for table in tables {
+        let types: Vec<_> =
+            table.columns.iter().filter_map(|column| column.sql_type.clone()).collect();
+        // A table lists its expressions only for editing, so this needs a copy.
+        let mut copy = table.clone();
+        for sql in copy.expressions_mut().map(|sql| &*sql).chain(&types) {
+            let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            found.extend(words.map(str::to_owned));
+        }
+    }
+    found
+}
+
 impl<'a> Naming<'a> {
     pub(super) fn new(prefix: &'a str, derives: Derives, tables: &[Table]) -> Self {
-        let mut mentioned = BTreeSet::new();
-        for mut table in tables.iter().filter(|_| !prefix.is_empty()).cloned() {
-            let types: Vec<_> =
-                table.columns.iter().filter_map(|column| column.sql_type.clone()).collect();
-            for sql in table.expressions_mut().map(|sql| &*sql).chain(&types) {
-                let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-                mentioned.extend(words.map(str::to_owned));
-            }
-        }
+        // The words only decide whether an enum's type can follow the prefix.
+        let mentioned = if prefix.is_empty() { BTreeSet::new() } else { words_in_sql(tables) };
         Self { prefix, derives, mentioned, ..Self::default() }
     }
 
@@ -71,13 +80,15 @@ impl<'a> Naming<'a> {
             && self.optional.contains(&(table.full_name(), column.name.clone()))
     }
 
-    /// Describes the enum of a named type. Without a stated name, the type follows the prefix.
+    /// Describes the enum of a named type. It gets no `type_name` if the parser would derive the
+    /// type's name from the prefix and the enum's name, and no SQL spells that name out.
     pub(super) fn named_enum(&self, name: &str, ty: &TableName, labels: &[String]) -> Enum {
         let follows_prefix = !self.prefix.is_empty()
             && ty.namespace.is_none()
             && ty.name == format!("{}{}", self.prefix, snake_case(name))
             && !self.mentioned.contains(&ty.name);
-        Enum::new(name, (!follows_prefix).then_some(ty), labels)
+        let stated_type = if follows_prefix { None } else { Some(ty) };
+        Enum::new(name, stated_type, labels)
     }
 
     /// Names the structs of these tables, and returns the name of a new module for each.
@@ -85,25 +96,26 @@ impl<'a> Naming<'a> {
     /// Of tables that would get the same name, one in the connection's own namespace and in lower
     /// case keeps it. Those in other namespaces begin with their namespace.
     pub(super) fn name_tables(&mut self, tables: &[&Table]) -> Vec<String> {
-        let short =
-            |table: &Table| stripped(stripped(&table.name, self.prefix), self.omitted).to_owned();
-        let plain = |table: &Table| names::of_struct(&short(table));
-        let mut counts = HashMap::<_, usize>::new();
+        let mut tables_per_name = HashMap::<String, usize>::new();
         for table in tables {
-            *counts.entry(plain(table).to_lowercase()).or_default() += 1;
+            let name = names::of_struct(&self.short_name(table));
+            *tables_per_name.entry(name.to_lowercase()).or_default() += 1;
         }
+
+        // `false` sorts first, and earlier tables get the better names.
         let mut order: Vec<_> = tables.iter().enumerate().collect();
         order.sort_by_key(|(_, table)| {
             (table.namespace.is_some(), table.name.contains(char::is_uppercase))
         });
+
         let mut modules = vec![String::new(); tables.len()];
         for (at, table) in order {
-            let name = plain(table);
-            let own = short(table);
-            let is_contested = counts[&name.to_lowercase()] > 1 || self.types.has(&name);
+            let short_name = self.short_name(table);
+            let name = names::of_struct(&short_name);
+            let is_contested = tables_per_name[&name.to_lowercase()] > 1 || self.types.has(&name);
             let stem = match &table.namespace {
-                Some(namespace) if is_contested => format!("{namespace}_{own}"),
-                _ => own,
+                Some(namespace) if is_contested => format!("{namespace}_{short_name}"),
+                _ => short_name,
             };
             self.structs.insert(table.full_name(), self.types.unique(names::of_struct(&stem), ""));
             modules[at] = self.modules.unique(names::of_module(&stem), "_");
@@ -111,16 +123,26 @@ impl<'a> Naming<'a> {
         modules
     }
 
+    /// Returns a table's name without both prefixes.
+    fn short_name(&self, table: &Table) -> String {
+        stripped(stripped(&table.name, self.prefix), self.omitted).to_owned()
+    }
+
     /// Returns the Rust enum of a named type. A new one is added to `new_enums`.
     pub(super) fn enumeration(&mut self, ty: &TableName, labels: &[String]) -> Home {
         if let Some(home) = self.enums.get(ty) {
             return home.clone();
         }
+
+        // If the type's own name is taken, try it after its namespace, and then with a suffix.
         let own = stripped(&ty.name, self.prefix);
-        let qualified = ty.namespace.iter().map(|namespace| format!("{namespace}_{own}"));
-        let mut stems = std::iter::once(own.to_owned()).chain(qualified);
-        let stem = stems.find(|stem| !self.types.has(&names::of_named_enum(stem)));
-        let stem = stem.unwrap_or_else(|| format!("{own}_enum"));
+        let mut stems = vec![own.to_owned()];
+        if let Some(namespace) = &ty.namespace {
+            stems.push(format!("{namespace}_{own}"));
+        }
+        let free_stem = stems.into_iter().find(|stem| !self.types.has(&names::of_named_enum(stem)));
+        let stem = free_stem.unwrap_or_else(|| format!("{own}_enum"));
+
         let name = self.types.unique(names::of_named_enum(&stem), "");
         let module = self.modules.unique(names::of_module(&stem), "_");
         self.new_enums.push((module.clone(), self.named_enum(&name, ty, labels)));

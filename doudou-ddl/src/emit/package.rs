@@ -20,7 +20,8 @@ const CRATES: [(&str, &str); 5] = [
 /// The derives of generated types, beside `Table` and those of the standard library.
 #[derive(Debug, Default)]
 pub(super) struct Derives {
-    /// Whether they are only what the ORM needs, instead of `FromRow` and `Type`.
+    /// Whether the package lacks sqlx. Types then derive what the ORM needs, instead of `FromRow` and
+    /// `Type`.
     pub(super) lacks_sqlx: bool,
     /// The package's name for doudou-rt, if it depends on that.
     runtime: Option<String>,
@@ -66,8 +67,8 @@ pub(super) fn note_missing_crates(domain: &Path, edits: &mut [FileEdit]) {
     }
 }
 
-/// Returns the option that selects a package of declarations, because the user is in the folder of
-/// its service. Any other package needs no option.
+/// Returns cargo's option `-p` if the domain is in a service's package of declarations. The user
+/// works in the folder of the service, where `cargo add` would change the wrong package.
 fn package_option(domain: &Path) -> Option<String> {
     let manifest = manifest_path(domain);
     let folder = manifest.parent()?;

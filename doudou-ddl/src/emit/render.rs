@@ -16,6 +16,8 @@ pub(super) fn file(structs: &[Struct], module: &[String], derives: &Derives) -> 
     for (from, names) in imports(structs, derives) {
         let _ = writeln!(text, "{}", import("", from, &names));
     }
+
+    // The enums from other modules of the domain form a second group of imports.
     let fields = structs.iter().flat_map(|described| &described.fields);
     let enums = fields.filter_map(|field| field.shared_enum.as_ref());
     let mut paths: Vec<_> = enums
@@ -28,16 +30,18 @@ pub(super) fn file(structs: &[Struct], module: &[String], derives: &Derives) -> 
         text.push('\n');
     }
     text.extend(paths.iter().map(|path| format!("use {path};\n")));
+
     for described in structs {
         text.push('\n');
         text.push_str(&of_struct(described, derives));
-        for described in described.fields.iter().filter_map(|field| field.own_enum.as_ref()) {
-            let _ = write!(text, "\n{}", of_enum(described, derives));
+        for own_enum in described.fields.iter().filter_map(|field| field.own_enum.as_ref()) {
+            let _ = write!(text, "\n{}", of_enum(own_enum, derives));
         }
     }
     text
 }
 
+/// Renders a struct with its docs, derives and attributes. Each key gets an attribute of its own.
 fn of_struct(described: &Struct, derives: &Derives) -> String {
     let mut text = docs(described.doc.as_deref(), "");
     let from_row = if derives_from_row(described, derives) { "FromRow, " } else { "" };
@@ -58,7 +62,7 @@ fn of_struct(described: &Struct, derives: &Derives) -> String {
     text
 }
 
-/// `FromRow` refuses a unit struct.
+/// Whether a struct derives `FromRow`. That needs sqlx, and refuses a unit struct.
 fn derives_from_row(described: &Struct, derives: &Derives) -> bool {
     !derives.lacks_sqlx && !described.fields.is_empty()
 }
@@ -69,29 +73,30 @@ fn imports<'a>(
     derives: &'a Derives,
 ) -> BTreeMap<&'a str, BTreeSet<&'static str>> {
     let fields = structs.iter().flat_map(|described| &described.fields);
-    let of_fields = fields.flat_map(|field| field.ty.imports);
-    let from_row = structs.iter().any(|described| derives_from_row(described, derives));
-    let from_row = from_row.then_some(&("sqlx", "FromRow"));
     let mut imports = BTreeMap::from([(derives.runtime(), BTreeSet::from(["Table"]))]);
-    for (from, name) in of_fields.chain(from_row) {
+    for (from, name) in fields.flat_map(|field| field.ty.imports) {
         imports.entry(*from).or_default().insert(*name);
+    }
+    if structs.iter().any(|described| derives_from_row(described, derives)) {
+        imports.entry("sqlx").or_default().insert("FromRow");
     }
     imports
 }
 
-/// Renders `use a::{B, C};`, wrapped if it is too long. `how` is `"pub "` or empty.
-pub(super) fn import(how: &str, from: &str, names: &BTreeSet<&str>) -> String {
+/// Renders `use a::{B, C};`, wrapped if it is too long. `visibility` is empty, or ends in a space.
+pub(super) fn import(visibility: &str, from: &str, names: &BTreeSet<&str>) -> String {
     let mut names: Vec<_> = names.iter().copied().collect();
     names.sort_by(|one, other| module::order(one, other));
-    let list = names.join(", ");
-    let line = match names.len() {
-        1 => format!("{how}use {from}::{list};"),
-        _ => format!("{how}use {from}::{{{list}}};"),
-    };
-    if line.width() <= LINE || names.len() == 1 {
+    if let [only] = names[..] {
+        return format!("{visibility}use {from}::{only};");
+    }
+    let line = format!("{visibility}use {from}::{{{}}};", names.join(", "));
+    if line.width() <= LINE {
         return line;
     }
-    let mut text = format!("{how}use {from}::{{\n   ");
+
+    // Fill each line with names. It begins with three spaces, because each name brings a fourth.
+    let mut text = format!("{visibility}use {from}::{{\n   ");
     let mut width = 3;
     for name in names {
         if width + name.width() + 2 > LINE {

@@ -12,33 +12,39 @@ fn items(source: &SourceFile, tokens: TokenStream) -> Vec<Item> {
     for token in tokens {
         match &token {
             TokenTree::Punct(punct) if punct.as_char() == ',' => pieces.push(Vec::new()),
-            _ => pieces.last_mut().into_iter().for_each(|piece| piece.push(token.clone())),
+            _ => {
+                if let Some(piece) = pieces.last_mut() {
+                    piece.push(token);
+                }
+            }
         }
     }
     pieces.iter().filter_map(|piece| item(source, piece)).collect()
 }
 
+/// Parses the tokens between two commas. Returns `None` if there are none.
 fn item(source: &SourceFile, piece: &[TokenTree]) -> Option<Item> {
-    let first = piece.first()?;
-    let last = piece.last()?;
-    let text = |tokens: &[TokenTree]| match tokens {
-        [] => String::new(),
-        [first, .., last] => source.snippet(between(first.span(), last.span())).to_owned(),
-        [only] => source.snippet(between(only.span(), only.span())).to_owned(),
-    };
-    Some(match piece {
+    match piece {
+        [] => None,
         [TokenTree::Ident(name), TokenTree::Group(group)]
             if group.delimiter() == Delimiter::Parenthesis =>
         {
-            Item::List(name.to_string(), items(source, group.stream()))
+            Some(Item::List(name.to_string(), items(source, group.stream())))
         }
+        // The spaces around `=` are normalised, so that the item compares equal to a generated one.
         [TokenTree::Ident(name), TokenTree::Punct(equals), value @ ..]
             if equals.as_char() == '=' =>
         {
-            Item::plain(format!("{name} = {}", text(value)))
+            Some(Item::plain(format!("{name} = {}", text_of(source, value))))
         }
-        _ => Item::plain(source.snippet(between(first.span(), last.span()))),
-    })
+        _ => Some(Item::plain(text_of(source, piece))),
+    }
+}
+
+/// Returns the source text of adjacent tokens.
+fn text_of<'a>(source: &'a SourceFile, tokens: &[TokenTree]) -> &'a str {
+    let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return "" };
+    source.snippet(between(first.span(), last.span()))
 }
 
 /// Returns each `#[dd(…)]` attribute with its parsed items.
@@ -125,7 +131,9 @@ pub(super) fn rewrite(
 ) {
     let indent = source.indent(at);
     let written = read(source, attributes);
-    let mut kept: Vec<Vec<Item>> = Vec::with_capacity(written.len());
+
+    // The new items of each existing attribute.
+    let mut updated: Vec<Vec<Item>> = Vec::with_capacity(written.len());
     for (_, items) in &written {
         let mut left = Vec::with_capacity(items.len());
         for item in items {
@@ -136,24 +144,32 @@ pub(super) fn rewrite(
                 left.push(item.clone());
             }
         }
-        kept.push(left);
+        updated.push(left);
     }
-    let is_home = |items: &&mut Vec<Item>| {
+
+    // The items that replace nothing join the last attribute that may take them, by their rank.
+    let receiver = updated.iter_mut().rfind(|items| {
         !changes.lists_apart || items.iter().any(|item| matches!(item, Item::Plain(_)))
-    };
-    if let Some(home) = kept.iter_mut().rev().find(is_home) {
+    });
+    if let Some(items) = receiver {
         for item in changes.add.drain(..) {
-            let place = home.iter().position(|other| other.rank() > item.rank());
-            home.insert(place.unwrap_or(home.len()), item);
+            let place = items.iter().position(|other| other.rank() > item.rank());
+            items.insert(place.unwrap_or(items.len()), item);
         }
     }
-    for ((attribute, items), left) in written.iter().zip(&kept) {
-        if items != left {
-            replace(source, attribute, "dd", left);
+    for ((attribute, before), after) in written.iter().zip(&updated) {
+        if before != after {
+            replace(source, attribute, "dd", after);
         }
     }
-    let new = [changes.add].into_iter().chain(changes.apart.into_iter().map(|item| vec![item]));
-    for items in new.filter(|items| !items.is_empty()) {
+
+    // If no attribute could take them, they share a new one.
+    let mut new_attributes = Vec::new();
+    if !changes.add.is_empty() {
+        new_attributes.push(changes.add);
+    }
+    new_attributes.extend(changes.apart.into_iter().map(|item| vec![item]));
+    for items in new_attributes {
         source.insert(at, format!("{}\n{indent}", attribute("dd", &items, indent.len())));
     }
 }
@@ -164,7 +180,7 @@ fn take(items: &mut Vec<Item>, name: &str) -> Option<Item> {
     Some(items.remove(at))
 }
 
-/// Returns the comments in a source text.
+/// Returns the comments in a source text. String literals are skipped, because they may contain `//`.
 fn comments(text: &str) -> Vec<&str> {
     let mut comments = Vec::new();
     let mut rest = text;

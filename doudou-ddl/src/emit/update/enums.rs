@@ -1,7 +1,6 @@
 //! Finds the enums of columns and updates their variants.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::path::PathBuf;
 
 use doudou_build::syntax::{hold, segments_of};
@@ -37,8 +36,10 @@ pub(super) struct Defined {
 /// Returns the enum of a column, if it has one with a name.
 pub(super) fn of_column(column: &Column) -> Option<(&TableName, Wanted<'_>)> {
     let declared::Type::Enum { name, labels } = types::element(&column.ty) else { return None };
-    let wanted = Wanted { labels, is_exact: column.sql_type.is_none() };
-    (!name.name.is_empty()).then_some((name, wanted))
+    if name.name.is_empty() {
+        return None;
+    }
+    Some((name, Wanted { labels, is_exact: column.sql_type.is_none() }))
 }
 
 /// Returns the named enums of the tables.
@@ -72,12 +73,11 @@ pub(super) fn defined(
 
 /// Indexes enums by the name of their type, leaving out the names that several enums have.
 pub(super) fn unambiguous(enums: Vec<(TableName, Defined)>) -> BTreeMap<TableName, Defined> {
-    let mut found = BTreeMap::new();
+    // An ambiguous name maps to `None`.
+    let mut found: BTreeMap<TableName, Option<Defined>> = BTreeMap::new();
     for (name, definition) in enums {
-        match found.entry(name) {
-            Entry::Vacant(gap) => drop(gap.insert(Some(definition))),
-            Entry::Occupied(mut taken) => drop(taken.insert(None)),
-        }
+        let unique = if found.contains_key(&name) { None } else { Some(definition) };
+        found.insert(name, unique);
     }
     found.into_iter().filter_map(|(name, definition)| Some((name, definition?))).collect()
 }
@@ -101,52 +101,87 @@ pub(super) fn edit_named_by(
     }
 }
 
-/// Adds missing variants, and marks or removes obsolete ones.
+/// Adds missing variants, and marks or removes obsolete ones. `labels` are those of the present
+/// variants, in their order.
 fn edit(source: &mut SourceFile, mut item: ItemEnum, labels: &[String], wanted: &Wanted<'_>) {
     // Several columns may share the enum.
     if !source.edited_enums.insert(bytes(&item.ident).start) {
         return;
     }
-    let mut allows_renames = ["Type", "Value"].iter().any(|derive| has_derive(&item.attrs, derive))
+    let allows_renames = ["Type", "Value"].iter().any(|derive| has_derive(&item.attrs, derive))
         || source.snippet(bytes(&item)).contains("sqlx");
+
+    // A variant that `#[cfg]` disables has no label. Without those, both have the same positions.
     let pairs = std::mem::take(&mut item.variants).into_pairs();
     item.variants = pairs.filter(|pair| hold(&pair.value().attrs)).collect();
+
+    add_and_move_variants(source, &item, labels, wanted, allows_renames);
+    retire_variants(source, &item, labels, wanted);
+}
+
+/// Adds a variant for each new label. If the enum defines the type, this also gives the remaining
+/// variants the order of the wanted labels.
+///
+/// `allows_renames` says whether the enum already has a derive that accepts `#[sqlx(rename)]`.
+fn add_and_move_variants(
+    source: &mut SourceFile,
+    item: &ItemEnum,
+    labels: &[String],
+    wanted: &Wanted<'_>,
+    mut allows_renames: bool,
+) {
     let mut names = Names::default();
-    item.variants.iter().for_each(|variant| names.take(&variant.ident.to_string()));
-    let position = |label: &String| labels.iter().position(|other| other == label);
-    // The variants that stay take each other's places, to get the order of the labels.
-    let order: Vec<usize> = wanted.labels.iter().filter_map(position).collect();
-    let mut places = order.clone();
-    if wanted.is_exact {
-        places.sort_unstable();
+    for variant in &item.variants {
+        names.take(&variant.ident.to_string());
     }
-    let mut moves = order.iter().zip(&places);
+
+    // The variants that stay take each other's places, to get the order of the labels.
+    let position = |label: &String| labels.iter().position(|other| other == label);
+    let old_positions: Vec<usize> = wanted.labels.iter().filter_map(position).collect();
+    let mut new_positions = old_positions.clone();
+    if wanted.is_exact {
+        new_positions.sort_unstable();
+    }
+    let mut moves = old_positions.iter().zip(&new_positions);
+
+    // The position of the latest variant that stays. New variants follow it.
     let mut anchor = None;
     for (name, label) in describe::variants(wanted.labels) {
-        if position(&label).is_none() {
+        if !labels.contains(&label) {
             let name = names.unique(name, "");
-            if name != label && !std::mem::replace(&mut allows_renames, true) {
-                allow_renames(source, &item);
+            if name != label && !allows_renames {
+                allow_renames(source, item);
+                allows_renames = true;
             }
-            add(source, &item, anchor, &name, &label);
+            add(source, item, anchor, &name, &label);
             source.changes.push(format!("+ variant `{}::{name}`", item.ident));
         } else if let Some((&from, &to)) = moves.next() {
             anchor = Some(to);
-            move_variant(source, &item, from, to);
+            move_variant(source, item, from, to);
         }
     }
+}
+
+/// Removes the variants whose labels are gone, if the enum defines the type. Otherwise they do no
+/// harm, and are only marked.
+fn retire_variants(
+    source: &mut SourceFile,
+    item: &ItemEnum,
+    labels: &[String],
+    wanted: &Wanted<'_>,
+) {
     for (label, pair) in labels.iter().zip(item.variants.pairs()) {
-        match (wanted.labels.contains(label), wanted.is_exact) {
-            (true, _) => {}
-            (false, false) => mark(source, &item, pair.value(), label),
-            (false, true) => {
-                source.remove_item(bytes(&pair));
-                let name = &item.ident;
-                let variant = &pair.value().ident;
-                let line =
-                    format!("- variant `{name}::{variant}`: the type has no label {label:?}");
-                source.changes.push(line);
-            }
+        if wanted.labels.contains(label) {
+            continue;
+        }
+        if wanted.is_exact {
+            source.remove_item(bytes(&pair));
+            let name = &item.ident;
+            let variant = &pair.value().ident;
+            let line = format!("- variant `{name}::{variant}`: the type has no label {label:?}");
+            source.changes.push(line);
+        } else {
+            mark(source, item, pair.value(), label);
         }
     }
 }
@@ -164,10 +199,11 @@ fn allow_renames(source: &mut SourceFile, item: &ItemEnum) {
 
 /// Writes the variant at the position `from` in place of the one at `to`.
 fn move_variant(source: &mut SourceFile, item: &ItemEnum, from: usize, to: usize) {
-    let variant = |at| item.variants.iter().nth(at);
-    let Some((moved, replaced)) = variant(from).zip(variant(to)).filter(|_| from != to) else {
+    if from == to {
         return;
-    };
+    }
+    let Some(moved) = item.variants.iter().nth(from) else { return };
+    let Some(replaced) = item.variants.iter().nth(to) else { return };
     source.replace(bytes(replaced), source.snippet(bytes(moved)).to_owned());
     source.changes.push(format!("~ variant `{}::{}`: position", item.ident, moved.ident));
 }
@@ -177,6 +213,7 @@ fn find(source: &SourceFile, ty: &Type) -> Option<ItemEnum> {
     let Type::Path(path) = ty else { return None };
     let path = segments_of(&path.path);
     let found = match &path[..] {
+        // A path such as `crate::domain::user::Role` may lead back to the top of this file.
         [first, .., module, name] if first == "crate" && source.module_name() == Some(module) => {
             source.index.enumeration(&source.syntax, &[], std::slice::from_ref(name))
         }
@@ -187,25 +224,25 @@ fn find(source: &SourceFile, ty: &Type) -> Option<ItemEnum> {
 
 /// Adds a variant after the one at the position `anchor`, or as the first.
 fn add(source: &mut SourceFile, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
-    let indent = item
-        .variants
-        .first()
-        .map_or_else(|| "    ".into(), |variant| source.indent(start(variant)));
+    let indent = match item.variants.first() {
+        Some(first) => source.indent(start(first)),
+        None => "    ".to_owned(),
+    };
     // With `rename_all`, every new variant needs an explicit name.
-    let text = if item
-        .attrs
-        .iter()
-        .any(|attribute| source.snippet(bytes(attribute)).contains("rename_all"))
-    {
+    let has_rename_all =
+        item.attrs.iter().any(|attribute| source.snippet(bytes(attribute)).contains("rename_all"));
+    let text = if has_rename_all {
         render::renamed_variant(name, label, &indent)
     } else {
         render::variant(name, label, &indent)
     };
     let text = format!("\n{}", text.trim_end());
+
     match anchor.and_then(|at| item.variants.pairs().nth(at)) {
         Some(Pair::Punctuated(_, comma)) => {
             source.insert(source.end_of_line(bytes(comma).end), text);
         }
+        // The last variant has no comma. It gets one, and the new last variant has none.
         Some(Pair::End(last)) => {
             source.insert(bytes(last).end, format!(",{}", text.trim_end_matches(',')));
         }
@@ -216,6 +253,7 @@ fn add(source: &mut SourceFile, item: &ItemEnum, anchor: Option<usize>, name: &s
     }
 }
 
+/// Returns the start offset of a variant, including its docs and attributes.
 fn start(variant: &syn::Variant) -> usize {
     variant.attrs.first().map_or_else(|| bytes(&variant.ident).start, |first| bytes(first).start)
 }
@@ -240,6 +278,8 @@ pub(super) fn append(source: &mut SourceFile, described: &Enum) {
     source.changes.push(format!("+ enum `{}`", described.name));
     source.current().enums.push(described.name.clone());
     let text = render::of_enum(described, &Derives::of(&source.path));
+
+    // In an inline module, the enum is indented and follows the last item.
     if let Some(SynItem::Mod(module)) = index::item(&source.syntax, &source.module)
         && let Some((braces, _)) = &module.content
     {
@@ -248,6 +288,7 @@ pub(super) fn append(source: &mut SourceFile, described: &Enum) {
         let lines: String = text.lines().map(|line| format!("\n{indent}{line}")).collect();
         return source.insert(end, format!("\n{lines}"));
     }
+
     let gap = if source.text.ends_with('\n') { "\n" } else { "\n\n" };
     source.insert(source.text.len(), format!("{gap}{text}"));
 }

@@ -24,7 +24,8 @@ pub(super) fn edit_type(
     let (inner, is_option) = inner(&field.ty);
     let written = source.snippet(bytes(inner)).to_owned();
     let mut name = written.clone();
-    // A conversion reads either an `Option` or a plain value.
+
+    // `try_from` converts either an `Option` or a plain value, so it can't stay if that changes.
     let loses_conversion = declared.nullable != actual.nullable
         && attributes::find(source, &field.attrs, "sqlx", "try_from").is_some();
     if !can_stay(&declared.ty, &actual.ty) || loses_conversion {
@@ -32,37 +33,51 @@ pub(super) fn edit_type(
         name = spell(source, &fresh, task);
         source.lost.extend(written.split(|c: char| !c.is_alphanumeric()).map(str::to_owned));
     } else if let declared::Type::Enum { labels, .. } = &declared.ty
-        && let Some((ty, own)) =
-            enums::of_column(actual).filter(|enumeration| enumeration.1.labels != labels)
+        && let Some((ty, own)) = enums::of_column(actual)
+        && own.labels != labels
     {
+        // The entry for all tables also knows whether another column makes the enum exact.
         let shared = task.enums.get(ty).filter(|shared| shared.labels == own.labels);
         enums::edit_named_by(source, inner, labels, shared.unwrap_or(&own));
     }
-    let optional = naming.is_optional(task.actual, actual)
-        || if declared.nullable == actual.nullable { is_option } else { actual.nullable };
-    if name != written || optional != is_option {
-        release_type(source, field, name != written);
-        source.replace(bytes(&field.ty), if optional { format!("Option<{name}>") } else { name });
+
+    // While the nullability is unchanged, the field stays as written: it may have `null` or `not_null`.
+    let is_nullable =
+        if declared.nullable == actual.nullable { is_option } else { actual.nullable };
+    let needs_option = naming.is_optional(task.actual, actual) || is_nullable;
+    let has_new_type = name != written;
+    if has_new_type || needs_option != is_option {
+        remove_attributes_of_old_type(source, field, has_new_type);
+        source
+            .replace(bytes(&field.ty), if needs_option { format!("Option<{name}>") } else { name });
     }
 }
 
-/// Removes the attributes that need the old type of a field. Unless `is_other` is set, the type
-/// only gains or loses its `Option`.
-fn release_type(source: &mut SourceFile, field: &syn::Field, is_other: bool) {
-    let name = name_of(field);
-    let converts = |item: &Item| item.name() == "try_from" || is_other && item.name() == "json";
-    let calls = |item: &Item| match item.name() {
+/// Whether an item of `#[serde(…)]` names a function, whose signature depends on the field's type.
+fn names_function(item: &Item) -> bool {
+    match item.name() {
         "with" | "serialize_with" | "deserialize_with" | "skip_serializing_if" => true,
-        word => word == "default" && item.one_line() != word,
-    };
+        // `default` alone names none.
+        "default" => item.one_line() != "default",
+        _ => false,
+    }
+}
+
+/// Removes the attributes that need the old type of a field, and records the field for the check of
+/// derives. Unless `has_new_type` is set, the type only gains or loses its `Option`.
+fn remove_attributes_of_old_type(source: &mut SourceFile, field: &syn::Field, has_new_type: bool) {
+    let name = name_of(field);
+    let converts =
+        |item: &Item| item.name() == "try_from" || (has_new_type && item.name() == "json");
     let mut removed = attributes::remove(source, &field.attrs, "sqlx", converts);
-    removed.extend(attributes::remove(source, &field.attrs, "serde", calls));
+    removed.extend(attributes::remove(source, &field.attrs, "serde", names_function));
     for item in removed.iter().map(Item::one_line) {
         source.changes.push(format!("- field `{name}`: `{item}` was for its old type"));
     }
+
     let has_rules = !attributes::read_named(source, &field.attrs, "garde").is_empty()
         && attributes::find(source, &field.attrs, "garde", "skip").is_none();
-    if has_rules && is_other {
+    if has_rules && has_new_type {
         source.changes.push(format!("! field `{name}`: check that its rules fit its new type"));
     }
     source.current().typed.push(name);
@@ -87,6 +102,7 @@ pub(super) fn inner(ty: &Type) -> (&Type, bool) {
 /// Marks a field whose column was dropped, so that the code compiles and `sync` doesn't add the
 /// column again.
 pub(super) fn mark(source: &mut SourceFile, field: &syn::Field, item: &ItemStruct, column: &str) {
+    // The mark follows the doc comment.
     let docs = field.attrs.iter().take_while(|attribute| attribute.path().is_ident("doc")).count();
     let start = field.attrs.get(docs).map_or_else(|| of_vis(field), |next| bytes(next).start);
     let indent = source.indent(start);
@@ -103,6 +119,7 @@ pub(super) fn mark(source: &mut SourceFile, field: &syn::Field, item: &ItemStruc
     source.current().marked.push(name);
 }
 
+/// Returns the comment above a marked field. [`unmark`] finds the field by this text.
 fn marker(column: &str) -> String {
     format!("// The table has no column `{}`.", column.replace(['\r', '\n'], " "))
 }
@@ -117,6 +134,7 @@ pub(super) fn unmark<'a>(
     let marker = marker(&new.column);
     let body = bytes(&item.fields);
     let at = body.start + source.snippet(body).rfind(&marker)?;
+    // The comment belongs to the next field, which must still have its `skip`.
     let field = item.fields.iter().find(|field| bytes(&field.ty).start > at)?;
     attributes::find(source, &field.attrs, "dd", "skip")?;
     let (ty, is_option) = inner(&field.ty);
@@ -154,27 +172,28 @@ pub(super) fn has_derive(attributes: &[Attribute], name: &str) -> bool {
 pub(super) fn add(source: &mut SourceFile, item: &ItemStruct, task: &Task<'_>, new: Vec<Field>) {
     let indent = item.fields.iter().next().map(|first| source.indent(start(first)));
     let indent = indent.as_deref().unwrap_or("    ");
-    let has_rule = attributes::find(source, &item.attrs, "sqlx", "rename_all").is_some();
-    // garde refuses a field without rules.
-    let needs_rules = attributes::find(source, &item.attrs, "garde", "allow_unvalidated").is_none()
-        && item
-            .fields
-            .iter()
-            .flat_map(|field| &field.attrs)
-            .any(|written| written.path().is_ident("garde"));
-    let mut body = String::new();
-    if let Fields::Named(FieldsNamed { named, .. }) = &item.fields
-        && let Some(last) = named.last().filter(|_| !named.trailing_punct() && !new.is_empty())
+    let has_rename_all = attributes::find(source, &item.attrs, "sqlx", "rename_all").is_some();
+    let needs_rules = needs_garde_rules(source, item);
+
+    // New fields may follow the last one, so that needs its comma.
+    if !new.is_empty()
+        && let Fields::Named(FieldsNamed { named, .. }) = &item.fields
+        && !named.trailing_punct()
+        && let Some(last) = named.last()
     {
         source.insert(bytes(last).end, ",");
     }
+
+    // The fields for a struct that has no braces yet.
+    let mut body = String::new();
     for mut field in new {
         source.changes.push(format!("+ field `{}`", field.name));
         field.ty.name = spell(source, &field, task);
-        field.states_column = has_rule;
+        field.states_column = has_rename_all;
         source.current().typed.push(field.name.clone());
+
         let mut text = render::field(&field, indent);
-        if let Some(at) = text.rfind("pub ").filter(|_| needs_rules) {
+        if needs_rules && let Some(at) = text.rfind("pub ") {
             text.insert_str(at, &format!("#[garde(skip)]\n{indent}"));
         }
         match &item.fields {
@@ -182,13 +201,26 @@ pub(super) fn add(source: &mut SourceFile, item: &ItemStruct, task: &Task<'_>, n
             _ => body += &text,
         }
     }
+
     // A partition that became a table of its own was a unit struct.
-    if let Some(semicolon) = item.semi_token.filter(|_| !body.is_empty()) {
-        source.replace(bytes(&semicolon), format!(" {{\n{body}}}"));
+    if !body.is_empty()
+        && let Some(semicolon) = &item.semi_token
+    {
+        source.replace(bytes(semicolon), format!(" {{\n{body}}}"));
     }
 }
 
-/// Inserts the field of a column after the field of the preceding column.
+/// Whether a struct is validated by garde, which then refuses a field without rules.
+fn needs_garde_rules(source: &SourceFile, item: &ItemStruct) -> bool {
+    if attributes::find(source, &item.attrs, "garde", "allow_unvalidated").is_some() {
+        return false;
+    }
+    let mut of_fields = item.fields.iter().flat_map(|field| &field.attrs);
+    of_fields.any(|attribute| attribute.path().is_ident("garde"))
+}
+
+/// Inserts the field of a column after that of the nearest earlier column which has a field, or else
+/// as the first.
 fn insert(source: &mut SourceFile, named: &FieldsNamed, task: &Task<'_>, column: &str, text: &str) {
     let columns = task.actual.columns.iter().rev().map(|column| &*column.name);
     let mut before = columns.skip_while(|name| *name != column).skip(1);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use proc_macro2::{TokenStream, TokenTree};
-use syn::{Item, UseTree};
+use syn::{Item, ItemUse, UseTree, Visibility};
 
 use super::index;
 use super::source::{SourceFile, bytes};
@@ -26,6 +26,8 @@ enum Meaning {
 pub(super) fn add(source: &mut SourceFile, field: &Field, module: &[String]) -> String {
     let ty = &field.ty;
     let mut written = ty.name.clone();
+
+    // A shared enum that isn't in scope is written with its path instead of being imported.
     if let Some(home) = &field.shared_enum
         && source.index.named(&source.module, &home.name).is_none()
     {
@@ -34,6 +36,7 @@ pub(super) fn add(source: &mut SourceFile, field: &Field, module: &[String]) -> 
         let at = written.rfind(&home.name).unwrap_or_default();
         written.replace_range(at..at + home.name.len(), &home.path_from(&here));
     }
+
     for (from, name) in ty.imports {
         match meaning(source, from, name) {
             Meaning::Right => {}
@@ -44,12 +47,15 @@ pub(super) fn add(source: &mut SourceFile, field: &Field, module: &[String]) -> 
     written
 }
 
+/// Returns the meaning of `name` in the current module. It should be that item of the module `from`.
 fn meaning(source: &SourceFile, from: &str, name: &str) -> Meaning {
-    let is_right = |(path, leaf): &(Vec<String>, String)| {
-        leaf == name
-            && path.last() == Some(leaf)
-            && path.iter().any(|segment| from.split("::").next() == Some(segment))
+    // The crate may stand anywhere in the path, as in `sqlx::types::chrono::Utc`.
+    let crate_name = from.split("::").next().unwrap_or(from);
+    let is_right = |leaf: &Leaf| {
+        let is_renamed = leaf.path.last() != Some(&leaf.name);
+        leaf.name == name && !is_renamed && leaf.path.iter().any(|segment| segment == crate_name)
     };
+
     let address = source.index.named(&source.module, name);
     match address.and_then(|address| index::item(&source.syntax, &address)) {
         None if source.module.is_empty() => Meaning::Free,
@@ -58,15 +64,22 @@ fn meaning(source: &SourceFile, from: &str, name: &str) -> Meaning {
     }
 }
 
-/// Returns each path of a `use` item, with the name under which it is imported.
-pub(super) fn leaves(item: &syn::ItemUse) -> Vec<(Vec<String>, String)> {
+/// One import of a `use` item.
+pub(super) struct Leaf {
+    pub(super) path: Vec<String>,
+    /// The name under which it is imported.
+    pub(super) name: String,
+}
+
+/// Returns each import of a `use` item, except globs.
+pub(super) fn leaves(item: &ItemUse) -> Vec<Leaf> {
     let mut leaves = Vec::new();
     collect(&item.tree, &mut Vec::new(), &mut leaves);
     leaves
 }
 
-/// Appends each path of a `use` tree to `leaves`, with the name under which it is imported.
-fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>, String)>) {
+/// Appends each import of a `use` tree to `leaves`. `path` has the segments before the tree.
+fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<Leaf>) {
     match tree {
         UseTree::Path(inner) => {
             path.push(inner.ident.to_string());
@@ -75,11 +88,12 @@ fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>
         }
         UseTree::Name(name) => {
             let name = name.ident.to_string();
-            leaves.push((path.iter().cloned().chain([name.clone()]).collect(), name));
+            let full = path.iter().cloned().chain([name.clone()]).collect();
+            leaves.push(Leaf { path: full, name });
         }
         UseTree::Rename(rename) => {
             let full = path.iter().cloned().chain([rename.ident.to_string()]).collect();
-            leaves.push((full, rename.rename.to_string()));
+            leaves.push(Leaf { path: full, name: rename.rename.to_string() });
         }
         UseTree::Group(group) => {
             group.items.iter().for_each(|item| collect(item, path, leaves));
@@ -90,41 +104,79 @@ fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>
 
 /// Writes the pending imports, extending a `use` of the same crate if there is one.
 pub(super) fn write(source: &mut SourceFile) {
-    for (from, mut names) in std::mem::take(&mut source.needed) {
-        let uses: Vec<_> = source
-            .syntax
-            .items
-            .iter()
-            .filter_map(|item| match item {
-                Item::Use(item) if item.attrs.is_empty() => Some(item.clone()),
-                _ => None,
-            })
-            .collect();
-        let plain = |item: &syn::ItemUse| matches!(item.vis, syn::Visibility::Inherited);
-        let same = uses.iter().filter(|item| plain(item)).find_map(|item| {
-            Some((bytes(item), simple(&item.tree).filter(|import| import.0 == from)?.1))
-        });
-        if let Some((range, written)) = same {
-            names.extend(written.iter().map(String::as_str));
-            source.replace(range, render::import("", from, &names));
-            continue;
+    let needed = std::mem::take(&mut source.needed);
+    if needed.is_empty() {
+        return;
+    }
+    // An import with an attribute, such as `#[cfg]`, is neither extended nor used as a neighbour.
+    let mut uses = Vec::new();
+    for item in &source.syntax.items {
+        if let Item::Use(item) = item
+            && item.attrs.is_empty()
+        {
+            uses.push(item.clone());
         }
-        let line = render::import("", from, &names);
-        let first = |item: &syn::ItemUse| match &item.tree {
-            UseTree::Path(path) => path.ident.to_string(),
-            _ => String::new(),
-        };
-        let is_local = |item: &syn::ItemUse| ["crate", "self", "super"].contains(&&*first(item));
-        let mut external = uses.iter().filter(|item| plain(item) && !is_local(item));
-        let later = external.clone().find(|item| module::order(&first(item), from).is_gt());
-        match (later, external.next_back().or(uses.last()), source.syntax.items.first()) {
-            (Some(later), ..) => source.insert(bytes(later).start, format!("{line}\n")),
-            (None, Some(last), _) => source.insert(bytes(last).end, format!("\n{line}")),
-            (None, None, Some(first)) => {
-                source.insert(bytes(first).start, format!("{line}\n\n"));
-            }
-            (None, None, None) => {}
+    }
+
+    for (from, names) in needed {
+        if !extend_import(source, &uses, from, &names) {
+            insert_import(source, &uses, from, &names);
         }
+    }
+}
+
+/// Adds `names` to the first plain, private import of the module `from` among `uses`. Returns `false`
+/// if there is none.
+fn extend_import(
+    source: &mut SourceFile,
+    uses: &[ItemUse],
+    from: &str,
+    names: &BTreeSet<&str>,
+) -> bool {
+    for item in uses.iter().filter(|item| is_private(item)) {
+        let Some((module, written)) = simple(&item.tree) else { continue };
+        if module == from {
+            let all_names: BTreeSet<&str> =
+                written.iter().map(String::as_str).chain(names.iter().copied()).collect();
+            source.replace(bytes(item), render::import("", from, &all_names));
+            return true;
+        }
+    }
+    false
+}
+
+/// Inserts a new import where rustfmt would put it among the private imports of other crates.
+/// Without those, it follows the last of `uses`, or else precedes the file's first item.
+fn insert_import(source: &mut SourceFile, uses: &[ItemUse], from: &str, names: &BTreeSet<&str>) {
+    let line = render::import("", from, names);
+    let external: Vec<&ItemUse> = uses
+        .iter()
+        .filter(|item| is_private(item))
+        .filter(|item| !matches!(&*first_segment(item), "crate" | "self" | "super"))
+        .collect();
+    let later =
+        external.iter().copied().find(|item| module::order(&first_segment(item), from).is_gt());
+
+    if let Some(later) = later {
+        source.insert(bytes(later).start, format!("{line}\n"));
+    } else if let Some(last) = external.last().copied().or(uses.last()) {
+        source.insert(bytes(last).end, format!("\n{line}"));
+    } else if let Some(first) = source.syntax.items.first() {
+        let at = bytes(first).start;
+        source.insert(at, format!("{line}\n\n"));
+    }
+}
+
+/// Whether a `use` item is no re-export.
+pub(super) fn is_private(item: &ItemUse) -> bool {
+    matches!(item.vis, Visibility::Inherited)
+}
+
+/// Returns `a` for `use a::…`, and an empty string for any other form.
+pub(super) fn first_segment(item: &ItemUse) -> String {
+    match &item.tree {
+        UseTree::Path(path) => path.ident.to_string(),
+        _ => String::new(),
     }
 }
 
@@ -135,6 +187,10 @@ pub(super) fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
         from.push(path.ident.to_string());
         tree = &path.tree;
     }
+    if from.is_empty() {
+        return None;
+    }
+
     let name = |tree: &UseTree| match tree {
         UseTree::Name(name) => Some(name.ident.to_string()),
         _ => None,
@@ -143,32 +199,38 @@ pub(super) fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
         UseTree::Group(group) => group.items.iter().map(name).collect::<Option<_>>()?,
         tree => [name(tree)?].into(),
     };
-    (!from.is_empty()).then(|| (from.join("::"), names))
+    Some((from.join("::"), names))
 }
 
-/// Removes names that are no longer used from plain imports.
+/// Removes those of `names` that the file no longer uses from its plain imports.
 pub(super) fn prune(source: &mut SourceFile, names: &BTreeSet<String>) {
     let mut used = BTreeSet::new();
-    let uses = |item: &&Item| matches!(item, Item::Use(_));
-    for item in source.syntax.items.iter().filter(|item| !uses(item)) {
-        words(tokens(source, item), &mut used);
+    let mut imports = Vec::new();
+    for item in &source.syntax.items {
+        match item {
+            Item::Use(import) => imports.push(import.clone()),
+            _ => words(tokens(source, item), &mut used),
+        }
     }
-    for item in source.syntax.items.clone().iter().filter(uses) {
-        let Item::Use(import) = item else { continue };
+
+    // Other files may use a re-export.
+    for import in imports.iter().filter(|import| is_private(import)) {
         let Some((from, written)) = simple(&import.tree) else { continue };
-        // Other files may use a re-export.
-        if !matches!(import.vis, syn::Visibility::Inherited) {
+        let remaining: BTreeSet<&str> = written
+            .iter()
+            .filter(|name| !names.contains(*name) || used.contains(*name))
+            .map(String::as_str)
+            .collect();
+        if remaining.len() == written.len() {
             continue;
         }
-        let is_left = |name: &&String| !names.contains(*name) || used.contains(*name);
-        let left: BTreeSet<&str> = written.iter().filter(is_left).map(String::as_str).collect();
-        match left.len() {
-            same if same == written.len() => {}
-            0 => source.remove(bytes(import)),
-            _ => source.replace(
-                bytes(&import.use_token).start..bytes(import).end,
-                render::import("", &from, &left),
-            ),
+
+        if remaining.is_empty() {
+            source.remove(bytes(import));
+        } else {
+            // The range begins at `use`, so that the import keeps its attributes.
+            let range = bytes(&import.use_token).start..bytes(import).end;
+            source.replace(range, render::import("", &from, &remaining));
         }
     }
 }

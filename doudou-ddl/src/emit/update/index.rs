@@ -44,7 +44,9 @@ impl Index {
                 }
                 Item::Type(item) => vec![item.ident.to_string()],
                 Item::Trait(item) => vec![item.ident.to_string()],
-                Item::Use(item) => imports::leaves(item).into_iter().map(|leaf| leaf.1).collect(),
+                Item::Use(item) => {
+                    imports::leaves(item).into_iter().map(|leaf| leaf.name).collect()
+                }
                 _ => continue,
             };
             for name in names {
@@ -81,7 +83,7 @@ impl Index {
         module: &[usize],
         path: &[String],
     ) -> Option<&'a ItemEnum> {
-        /// Imports may be cyclic.
+        /// Maximum number of imports to follow. They may be cyclic.
         const MAX_IMPORTS: usize = 8;
         let mut module = module.to_vec();
         let mut path = path.to_vec();
@@ -100,7 +102,9 @@ impl Index {
             match item(file, &address)? {
                 Item::Enum(item) => return Some(item),
                 Item::Use(item) => {
-                    path = imports::leaves(item).into_iter().find(|leaf| leaf.1 == *name)?.0;
+                    // Continue with the imported path, from the module of the import.
+                    let leaf = imports::leaves(item).into_iter().find(|leaf| leaf.name == *name)?;
+                    path = leaf.path;
                     module = address[..address.len() - 1].to_vec();
                 }
                 _ => return None,

@@ -6,12 +6,12 @@ use crate::emit::attribute::Item;
 use crate::emit::keys::kind;
 use crate::parse::Site;
 
-/// The keys and checks that differ. The tables hold nothing else.
+/// The keys and checks that differ. Each set is stored as a table that lacks all other properties.
 #[derive(Debug)]
 pub(super) struct Differences {
-    /// Those whose attributes are removed.
+    /// The declared keys and checks whose attributes must be removed.
     wrong: Table,
-    /// Those to declare, with the columns that have a field of their own.
+    /// The keys and checks to declare. Its columns are those whose fields can carry an attribute.
     pub(super) missing: Table,
 }
 
@@ -34,6 +34,8 @@ impl Differences {
         });
         (wrong.exclusions, missing.exclusions) =
             split(&declared.exclusions, &actual.exclusions, |_, _| false);
+
+        // A new column gets a field in this struct. A column of an embedded struct has none here.
         let has_field = |name: &str| {
             declared.column(name).is_none() || site.fields.iter().any(|(_, own)| own == name)
         };
@@ -44,43 +46,54 @@ impl Differences {
 
     /// Whether an item declares a wrong key or check. `column` is set for items on fields.
     pub(super) fn is_wrong(&self, item: &Item, column: Option<&str>, site: &Site) -> bool {
-        let Self { wrong, .. } = self;
         let name = text(item, if item.name() == "fk" { "constraint" } else { "name" });
-        let columns =
-            || column.map_or_else(|| columns(item, site), |column| vec![column.to_owned()]);
         match item.name() {
-            "pk" => wrong.primary_key.is_some(),
+            "pk" => self.wrong.primary_key.is_some(),
             "exclude" => {
-                wrong.exclusions.iter().any(|exclusion| Some(&exclusion.name) == name.as_ref())
+                self.wrong.exclusions.iter().any(|exclusion| Some(&exclusion.name) == name.as_ref())
             }
             "references" | "fk" | "foreign_key" => {
-                wrong.foreign_keys.iter().any(|key: &ForeignKey| match &name {
+                self.wrong.foreign_keys.iter().any(|key: &ForeignKey| match &name {
                     Some(name) => key.is_named && key.name == *name,
-                    None => !key.is_named && key.columns == columns(),
+                    None => !key.is_named && key.columns == columns(item, column, site),
                 })
             }
             "check" => {
                 let sql = text(item, "expr").or_else(|| text(item, "check")).unwrap_or_default();
-                wrong.checks.iter().any(|check: &Check| {
-                    (&check.name, check.column.as_deref()) == (&name, column)
+                self.wrong.checks.iter().any(|check: &Check| {
+                    check.name == name
+                        && check.column.as_deref() == column
                         && bare(&check.expression) == bare(&sql)
                 })
             }
-            word => {
-                // `index = "name,2,desc"`
-                let short = || Some(text(item, word)?.split(',').next()?.trim().to_owned());
-                let name = name.or_else(short).filter(|name| !name.is_empty());
-                let mut indexes = wrong.indexes.iter().filter(|index| kind(index.kind) == word);
-                indexes.any(|index: &Index| match &name {
-                    Some(name) => index.name.to_lowercase() == name.to_lowercase(),
-                    None if index.is_named => {
-                        column.is_some_and(|column| index.name == format!("{column}_idx"))
-                    }
-                    None => index.columns().eq(&columns()),
-                })
-            }
+            _ => self.is_wrong_index(item, column, site),
         }
     }
+
+    /// Whether an item declares a wrong index other than the primary key. An item with a name is
+    /// matched by that, and any other by its columns.
+    fn is_wrong_index(&self, item: &Item, column: Option<&str>, site: &Site) -> bool {
+        let name = stated_index_name(item);
+        let mut indexes = self.wrong.indexes.iter().filter(|index| kind(index.kind) == item.name());
+        indexes.any(|index: &Index| match &name {
+            Some(name) => index.name.to_lowercase() == name.to_lowercase(),
+            // A field's attribute without a name joins an index that another field has given this
+            // field's default name.
+            None if index.is_named => {
+                column.is_some_and(|column| index.name == format!("{column}_idx"))
+            }
+            None => index.columns().eq(&columns(item, column, site)),
+        })
+    }
+}
+
+/// Returns the name in `index(name = "…")`, or in the short form `index = "name,2,desc"`.
+fn stated_index_name(item: &Item) -> Option<String> {
+    let name = match text(item, "name") {
+        Some(name) => name,
+        None => text(item, item.name())?.split(',').next()?.trim().to_owned(),
+    };
+    if name.is_empty() { None } else { Some(name) }
 }
 
 /// Returns the declared values that are wrong, and the actual ones that are then missing.
@@ -126,8 +139,12 @@ pub(super) fn text(item: &Item, name: &str) -> Option<String> {
     }
 }
 
-/// Returns the columns in an item's `columns(…)`, without its expressions.
-fn columns(item: &Item, site: &Site) -> Vec<String> {
+/// Returns the columns of the key that an item declares. That is `field_column` for an item on a
+/// field, and otherwise the list in `columns(…)` without its expressions.
+fn columns(item: &Item, field_column: Option<&str>, site: &Site) -> Vec<String> {
+    if let Some(column) = field_column {
+        return vec![column.to_owned()];
+    }
     let Item::List(_, options) = item else { return Vec::new() };
     let parts = options.iter().flat_map(|option| match option {
         Item::List(name, parts) if name == "columns" => &parts[..],
@@ -145,9 +162,14 @@ fn column(part: &str, site: &Site) -> Option<String> {
         Ok(name) => name.value(),
         Err(_) => first.trim_start_matches("r#").to_owned(),
     };
-    let fields = || site.fields.iter();
-    let field = fields().find(|(_, column)| *column == name).or_else(|| {
-        fields().find(|(field, column)| *field == name || column.eq_ignore_ascii_case(&name))
-    });
-    Some(field.map_or(name, |(_, column)| column.clone()))
+
+    // An exact column name wins over a field name, and over a column name in another letter case.
+    if site.fields.iter().any(|(_, column)| *column == name) {
+        return Some(name);
+    }
+    let similar = site
+        .fields
+        .iter()
+        .find(|(field, column)| *field == name || column.eq_ignore_ascii_case(&name));
+    Some(similar.map_or(name, |(_, column)| column.clone()))
 }

@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 use doudou_build::syntax::write_if_changed;
 use doudou_schema::declared::{Table, TableName};
 use embedded::Embedded;
-use enums::Defined;
+use enums::{Defined, Wanted};
 use source::SourceFile;
 use structs::Task;
 
@@ -123,33 +123,45 @@ pub fn update_for_rows(
     optional: BTreeSet<(TableName, String)>,
     omitted: &str,
 ) -> Result<Vec<FileEdit>, EmitError> {
-    let known = tenants::tenant_columns(parsed.declared.iter().chain(&parsed.views));
-    let mut tables = Cow::Borrowed(tables);
-    if !known.is_empty() {
-        let new = tables
-            .to_mut()
-            .iter_mut()
-            .filter(|table| !parsed.sites.contains_key(&table.full_name().to_string()));
-        new.for_each(|table| tenants::mark(table, &known, &parsed.declared));
-    }
+    let tables = mark_tenants(tables, parsed);
     let tables = &*tables;
     let mut naming = Naming::new(prefix, Derives::of(domain), tables);
     naming.optional = optional;
     naming.omitted = omitted;
+
     let mut edits = if parsed.files.is_empty() {
-        let file = |File { name, text }: File| new_file(domain.join(name), text);
-        fresh::files(naming, tables).into_iter().map(file).collect()
+        let files = fresh::files(naming, tables).into_iter();
+        files.map(|File { name, text }| new_file(domain.join(name), text)).collect()
     } else {
-        let structs = parsed.declared.iter().chain(&parsed.views).filter_map(|table| {
+        let mut structs = BTreeMap::new();
+        for table in parsed.declared.iter().chain(&parsed.views) {
             let name = table.full_name();
-            let site = parsed.sites.get(&name.to_string())?;
-            Some((name, (table, site)))
-        });
-        let run = Run { domain, structs: structs.collect(), naming, sources: BTreeMap::new() };
+            if let Some(site) = parsed.sites.get(&name.to_string()) {
+                structs.insert(name, (table, site));
+            }
+        }
+        let run = Run { domain, structs, naming, sources: BTreeMap::new() };
         run.edits(&parsed.files, tables, fresh.unwrap_or_default())?
     };
     note_missing_crates(domain, &mut edits);
     Ok(edits)
+}
+
+/// Marks the tenant column of each table that has no struct yet. The database doesn't show
+/// `tenant`, so the column is recognised by the tenants of the existing structs.
+fn mark_tenants<'a>(tables: &'a [Table], parsed: &Parsed) -> Cow<'a, [Table]> {
+    let known = tenants::tenant_columns(parsed.declared.iter().chain(&parsed.views));
+    if known.is_empty() {
+        return Cow::Borrowed(tables);
+    }
+
+    let mut marked = tables.to_vec();
+    for table in &mut marked {
+        if !parsed.sites.contains_key(&table.full_name().to_string()) {
+            tenants::mark(table, &known, &parsed.declared);
+        }
+    }
+    Cow::Owned(marked)
 }
 
 fn new_file(path: PathBuf, after: String) -> FileEdit {
@@ -169,59 +181,37 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
+    /// Plans the edits of the domain's `files` and the new files, and returns them by path.
     fn edits(
         mut self,
         files: &[PathBuf],
         tables: &[Table],
         fresh: &'a [Table],
     ) -> Result<Vec<FileEdit>, EmitError> {
+        // All structs get their names first, because any of them may refer to a new one.
         let whole = self.whole_files(fresh);
         let defined = self.take_names(files, &whole)?;
-        let new = tables.iter().filter(|table| !self.structs.contains_key(&table.full_name()));
-        let new: Vec<_> = new.collect();
-        let modules = self.naming.name_tables(&new);
+        let new_tables: Vec<_> =
+            tables.iter().filter(|table| !self.structs.contains_key(&table.full_name())).collect();
+        let module_names = self.naming.name_tables(&new_tables);
+
+        // These edits give the whole text of a file. Those of single items are in `self.sources`.
         let mut edits = Vec::new();
         for (path, tables) in &whole {
             edits.extend(self.overwrite(path, tables, &defined)?);
         }
-        let enums = &enums::used(tables);
-        let embedded = Embedded::new(&self.sources, &self.structs);
-        let mut tasks = BTreeMap::new();
-        for actual in tables {
-            let name = actual.full_name();
-            let written = self
-                .structs
-                .get(&name)
-                .filter(|(declared, site)| !declared.is_view && !whole.contains_key(&*site.file));
-            let Some(&(declared, site)) = written else { continue };
-            let module = root::module_path(self.domain, &site.file);
-            let task = Task { site, module, enums, declared, actual };
-            if declared != actual
-                || actual.columns.iter().any(|column| self.naming.is_optional(actual, column))
-            {
-                let source = Self::source(&mut self.sources, &site.file)?;
-                let columns = embedded.columns.get(&name).map_or(&[][..], Vec::as_slice);
-                structs::edit(source, &task, columns, &mut self.naming);
-                embedded::note_order(source, &task, columns);
-            }
-            tasks.insert(name, task);
-        }
-        embedded.edit(&mut self.sources, self.domain, &tasks, &mut self.naming);
-        // These enums may be in other files than the structs that use them.
-        for (name, wanted) in enums {
-            let Some(definition) = defined.get(name) else { continue };
-            if definition.labels != wanted.labels && !whole.contains_key(&*definition.file) {
-                enums::edit_at(
-                    Self::source(&mut self.sources, &definition.file)?,
-                    definition,
-                    wanted,
-                );
-            }
-        }
-        let modules = fresh::modules(&new, modules, &mut self.naming);
+
+        let wanted_enums = enums::used(tables);
+        self.edit_structs(tables, &wanted_enums, &whole)?;
+        self.edit_enums(&wanted_enums, &defined, &whole)?;
+
+        // This comes after the edits, because they may need new enums, which get files too.
+        let modules = fresh::modules(&new_tables, module_names, &mut self.naming);
         self.add_files(modules, &mut edits)?;
         self.note_missing_tables(tables)?;
+
         if self.sources.values().any(|source| !source.edited.is_empty()) {
+            // The types in new and regenerated files may need derives too.
             for edit in edits.drain(..) {
                 self.sources.insert(edit.path.clone(), SourceFile::after(edit)?);
             }
@@ -232,6 +222,7 @@ impl<'a> Run<'a> {
             derives::fit(&mut self.sources);
             root::export_enums(&mut self.sources);
         }
+
         for source in self.sources.into_values() {
             let edit = source.finish()?;
             if edit.before.as_ref() != Some(&edit.after) || !edit.changes.is_empty() {
@@ -242,6 +233,59 @@ impl<'a> Run<'a> {
         Ok(edits)
     }
 
+    /// Edits each struct that differs from its table, and then the embedded structs. Views and the
+    /// structs of regenerated files are left out.
+    fn edit_structs(
+        &mut self,
+        tables: &[Table],
+        enums: &BTreeMap<&TableName, Wanted<'_>>,
+        whole: &Whole<'_>,
+    ) -> Result<(), EmitError> {
+        let embedded = Embedded::new(&self.sources, &self.structs);
+        let mut tasks = BTreeMap::new();
+        for actual in tables {
+            let name = actual.full_name();
+            let Some(&(declared, site)) = self.structs.get(&name) else { continue };
+            if declared.is_view || whole.contains_key(&*site.file) {
+                continue;
+            }
+
+            let module = root::module_path(self.domain, &site.file);
+            let task = Task { site, module, enums, declared, actual };
+            if declared != actual
+                || actual.columns.iter().any(|column| self.naming.is_optional(actual, column))
+            {
+                let source = Self::source(&mut self.sources, &site.file)?;
+                let columns = embedded.columns.get(&name).map_or(&[][..], Vec::as_slice);
+                structs::edit(source, &task, columns, &mut self.naming);
+                embedded::note_order(source, &task, columns);
+            }
+            // Unchanged tables count too: an embedded struct is edited only if all its tables agree.
+            tasks.insert(name, task);
+        }
+        embedded.edit(&mut self.sources, self.domain, &tasks, &mut self.naming);
+        Ok(())
+    }
+
+    /// Edits the enums whose labels have changed. They may be in other files than the structs that
+    /// use them, so editing those structs may have missed them.
+    fn edit_enums(
+        &mut self,
+        wanted_enums: &BTreeMap<&TableName, Wanted<'_>>,
+        defined: &BTreeMap<TableName, Defined>,
+        whole: &Whole<'_>,
+    ) -> Result<(), EmitError> {
+        for (&name, wanted) in wanted_enums {
+            let Some(definition) = defined.get(name) else { continue };
+            if definition.labels != wanted.labels && !whole.contains_key(&*definition.file) {
+                let source = Self::source(&mut self.sources, &definition.file)?;
+                enums::edit_at(source, definition, wanted);
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the pending edits of all files, and parses the results for further edits.
     fn next_pass(&mut self) -> Result<(), EmitError> {
         for (path, source) in std::mem::take(&mut self.sources) {
             self.sources.insert(path, source.next_pass()?);
@@ -249,7 +293,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Returns the files that declare only tables of `fresh`.
+    /// Returns the files to regenerate: those in which every struct can be written from a table of
+    /// `fresh`. The root file is never among them.
     fn whole_files(&self, fresh: &'a [Table]) -> Whole<'a> {
         let fresh: HashMap<_, _> = fresh.iter().map(|table| (table.full_name(), table)).collect();
         let mut files: BTreeMap<&Path, Vec<Option<&Table>>> = BTreeMap::new();
@@ -260,23 +305,31 @@ impl<'a> Run<'a> {
                 || declared.is_view
                 || site.is_shared
                 || site.has_soft_delete;
-            let table = fresh.get(name).copied().filter(|_| !is_kept);
+            let table = if is_kept { None } else { fresh.get(name).copied() };
             files.entry(&site.file).or_default().push(table);
         }
+
         let root = root::file(self.domain).and_then(|root| std::path::absolute(root).ok());
-        files
-            .into_iter()
-            .filter(|(path, _)| root.as_deref() != Some(path))
-            .filter_map(|(path, tables)| Some((path, Option::from_iter(tables)?)))
-            .collect()
+        let mut whole = Whole::new();
+        for (path, tables) in files {
+            let all_tables: Option<Vec<&Table>> = tables.into_iter().collect();
+            if let Some(tables) = all_tables
+                && root.as_deref() != Some(path)
+            {
+                whole.insert(path, tables);
+            }
+        }
+        whole
     }
 
-    /// Reserves the names of all modules, and of the types that stay. Returns the enums of columns.
+    /// Reads the `files` into `self.sources`, and reserves the names of all modules and of the types
+    /// that stay. Returns the enums of columns.
     fn take_names(
         &mut self,
         files: &[PathBuf],
         whole: &Whole<'_>,
     ) -> Result<BTreeMap<TableName, Defined>, EmitError> {
+        // A new module must not take the name of any file in the folder, declared or not.
         let entries = std::fs::read_dir(root::folder(self.domain)).into_iter().flatten().flatten();
         for entry in entries.map(|entry| entry.path()) {
             self.naming.modules.take(&entry.file_stem().unwrap_or_default().to_string_lossy());
@@ -288,6 +341,7 @@ impl<'a> Run<'a> {
                 self.naming.structs.insert(table.clone(), site.ident.clone());
             }
         }
+
         let declared = enums::used(self.structs.values().map(|(table, _)| *table));
         let regenerated = enums::used(whole.values().flatten().copied());
         let mut defined = Vec::new();
@@ -296,6 +350,7 @@ impl<'a> Run<'a> {
             let module = root::module_path(self.domain, path);
             let mut own = enums::defined(&source, &module, &declared, self.naming.prefix);
             if whole.contains_key(&**path) {
+                // A regenerated file keeps only the enums that are still needed, with their new labels.
                 own.retain(|(name, _)| regenerated.contains_key(name));
                 for (name, definition) in &mut own {
                     definition.labels = regenerated[name].labels.to_vec();
@@ -306,6 +361,7 @@ impl<'a> Run<'a> {
             defined.append(&mut own);
             self.sources.insert(path.clone(), source);
         }
+
         let defined = enums::unambiguous(defined);
         for (name, definition) in &defined {
             self.naming.types.take(&definition.home.name);
@@ -341,6 +397,7 @@ impl<'a> Run<'a> {
         Ok(Some(FileEdit { path: path.to_owned(), before: Some(before), after, changes }))
     }
 
+    /// Returns a file of `sources`, and reads it first if it is missing.
     fn source<'s>(
         sources: &'s mut BTreeMap<PathBuf, SourceFile>,
         path: &Path,
@@ -367,7 +424,9 @@ impl<'a> Run<'a> {
             added.push((name, types));
         }
         // A folder without a root module needs no declarations.
-        if let Some(root) = root.filter(|_| !added.is_empty()) {
+        if !added.is_empty()
+            && let Some(root) = root
+        {
             root::add(Self::source(&mut self.sources, &root)?, &added);
         }
         Ok(())

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use syn::{Item, ItemMod, ItemUse, UseTree, Visibility};
+use syn::{Item, ItemMod, ItemUse, Visibility};
 
 use super::source::{SourceFile, bytes};
 use super::types::Sources;
@@ -39,123 +39,160 @@ pub(super) fn module_path(domain: &Path, file: &Path) -> Vec<String> {
     names.map(|name| name.to_string_lossy().into_owned()).collect()
 }
 
+/// A new module's name, with the names of its types.
+type NewModule = (String, BTreeSet<String>);
+
 /// Adds `mod` lines and re-exports in the style of the existing ones.
-pub(super) fn add(source: &mut SourceFile, new: &[(String, BTreeSet<String>)]) {
-    let items = source.syntax.items.clone();
-    let mods: Vec<&ItemMod> = items
-        .iter()
-        .filter_map(|item| match item {
-            Item::Mod(item) if item.content.is_none() => Some(item),
-            _ => None,
-        })
-        .collect();
-    let shown: Vec<&ItemUse> = items
-        .iter()
-        .filter_map(|item| match item {
-            Item::Use(item) if !matches!(item.vis, Visibility::Inherited) => Some(item),
-            _ => None,
-        })
-        .collect();
+pub(super) fn add(source: &mut SourceFile, new: &[NewModule]) {
+    let mut mods: Vec<ItemMod> = Vec::new();
+    let mut exports: Vec<ItemUse> = Vec::new();
+    for item in &source.syntax.items {
+        match item {
+            Item::Mod(item) if item.content.is_none() => mods.push(item.clone()),
+            Item::Use(item) if !imports::is_private(item) => exports.push(item.clone()),
+            _ => {}
+        }
+    }
+
     // If all modules are public and nothing is re-exported, follow that style.
-    let public = shown.is_empty()
+    let has_public_modules = exports.is_empty()
         && !mods.is_empty()
         && mods.iter().all(|item| !matches!(item.vis, Visibility::Inherited));
-    let how = if public { "pub " } else { "" };
-    let mut new: Vec<_> = new.iter().collect();
-    new.sort();
-    let first = items.first().map(|first| bytes(first).start);
-    let top = first.unwrap_or(source.text.len());
-    let gap = if first.is_some() { "\n\n" } else { "\n" };
-    let last_mod = mods.last().map(|last| bytes(*last).end);
-    let mut lines = Vec::new();
+    if has_public_modules {
+        declare_modules(source, &mods, new, "pub ");
+    } else {
+        declare_modules(source, &mods, new, "");
+        export_types(source, &exports, mods.last(), new);
+    }
+}
+
+/// Inserts a `mod` line for each new module, in alphabetical order among the existing `mods`.
+fn declare_modules(source: &mut SourceFile, mods: &[ItemMod], new: &[NewModule], visibility: &str) {
+    let mut names: Vec<&str> = new.iter().map(|(name, _)| name.as_str()).collect();
+    names.sort_unstable();
+
+    let mut last_lines = Vec::new();
     // The new names ascend, so each search continues where the last one ended.
     let mut later = mods.iter().peekable();
-    for (name, _) in &new {
+    for name in names {
         source.changes.push(format!("+ module `{name}`"));
-        let line = format!("{how}mod {name};");
-        while later.next_if(|item| *item.ident.to_string() <= **name).is_some() {}
+        let line = format!("{visibility}mod {name};");
+        while later.next_if(|item| item.ident.to_string().as_str() <= name).is_some() {}
         match later.peek() {
             Some(later) => source.insert(start(&later.attrs, bytes(*later).start), line + "\n"),
-            None => lines.push(line),
+            None => last_lines.push(line),
         }
     }
-    insert_behind(source, last_mod, top, &lines, "\n", gap);
-    if public {
+
+    if last_lines.is_empty() {
         return;
     }
-    let module_of = |item: &ItemUse| match &item.tree {
-        UseTree::Path(path) => path.ident.to_string(),
-        _ => String::new(),
-    };
+    let text = last_lines.join("\n");
+    match mods.last() {
+        Some(last) => source.insert(bytes(last).end, format!("\n{text}")),
+        None => insert_at_top(source, &text),
+    }
+}
+
+/// Inserts a `pub use` line for each new module, in rustfmt's order among the existing `exports`.
+/// If there are none, the lines form a new group after `last_mod`.
+fn export_types(
+    source: &mut SourceFile,
+    exports: &[ItemUse],
+    last_mod: Option<&ItemMod>,
+    new: &[NewModule],
+) {
+    let mut new: Vec<_> = new.iter().collect();
     new.sort_by(|(one, _), (other, _)| module::order(one, other));
-    let mut lines = Vec::new();
-    let mut later = shown.iter().peekable();
+
+    let mut last_lines = Vec::new();
+    let mut later = exports.iter().peekable();
     for (name, types) in new {
         let line = render::import("pub ", name, &types.iter().map(String::as_str).collect());
-        while later.next_if(|item| module::order(&module_of(item), name).is_le()).is_some() {}
+        while later
+            .next_if(|item| module::order(&imports::first_segment(item), name).is_le())
+            .is_some()
+        {}
         match later.peek() {
             Some(later) => source.insert(start(&later.attrs, bytes(*later).start), line + "\n"),
-            None => lines.push(line),
+            None => last_lines.push(line),
         }
     }
-    match shown.last().map(|last| bytes(*last).end) {
-        Some(last) => insert_behind(source, Some(last), top, &lines, "\n", gap),
-        None => insert_behind(source, last_mod, top, &lines, "\n\n", gap),
+
+    if last_lines.is_empty() {
+        return;
+    }
+    let text = last_lines.join("\n");
+    match (exports.last(), last_mod) {
+        (Some(last), _) => source.insert(bytes(last).end, format!("\n{text}")),
+        (None, Some(last)) => source.insert(bytes(last).end, format!("\n\n{text}")),
+        (None, None) => insert_at_top(source, &text),
+    }
+}
+
+/// Inserts lines and an empty line before the file's first item. In a file without items, the lines
+/// come last.
+fn insert_at_top(source: &mut SourceFile, text: &str) {
+    let first_item = source.syntax.items.first().map(|first| bytes(first).start);
+    match first_item {
+        Some(at) => source.insert(at, format!("{text}\n\n")),
+        None => source.insert(source.text.len(), format!("{text}\n")),
     }
 }
 
 /// Re-exports new enums wherever their structs are, so that the ORM can name them.
 pub(super) fn export_enums(sources: &mut Sources) {
-    let mut enums = HashMap::<_, Vec<_>>::new();
+    let mut enums_by_struct = HashMap::<String, Vec<String>>::new();
     for edited in sources.values().flat_map(|source| &source.edited) {
-        enums.entry(edited.path.last().cloned()).or_default().extend(edited.enums.clone());
+        let Some(struct_name) = edited.path.last() else { continue };
+        enums_by_struct.entry(struct_name.clone()).or_default().extend_from_slice(&edited.enums);
     }
+
     for source in sources.values_mut() {
+        // The index lists a `use` once for each of its names.
         let addresses: BTreeSet<_> = source.index.all().map(|(_, address)| address).collect();
         for address in addresses {
-            let Some(Item::Use(item)) = index::item(&source.syntax, &address) else { continue };
-            if matches!(item.vis, Visibility::Inherited) {
-                continue;
-            }
-            let how = format!("{} ", source.snippet(bytes(&item.vis)));
-            let range = bytes(&item.vis).start..bytes(item).end;
-            let mut new = BTreeMap::<_, BTreeSet<_>>::new();
-            for (mut path, _) in imports::leaves(item) {
-                for name in enums.get(&path.pop()).into_iter().flatten() {
-                    new.entry(path.join("::")).or_default().insert(&**name);
-                }
-            }
-            let written = imports::simple(&item.tree);
-            for (from, mut names) in new {
-                source.changes.extend(names.iter().map(|name| format!("+ export `{name}`")));
-                names.extend(written.iter().flat_map(|(_, names)| names).map(String::as_str));
-                let line = render::import(&how, &from, &names);
-                match written {
-                    Some(_) => source.replace(range.clone(), line),
-                    None => source.insert(range.end, format!("\n{line}")),
-                }
+            if let Some(Item::Use(item)) = index::item(&source.syntax, &address)
+                && !imports::is_private(item)
+            {
+                let export = item.clone();
+                extend_export(source, &export, &enums_by_struct);
             }
         }
     }
 }
 
-/// Inserts lines after offset `last`, or at the top of the file.
-fn insert_behind(
+/// Re-exports the new enums of the structs that `export` names, with the same visibility.
+fn extend_export(
     source: &mut SourceFile,
-    last: Option<usize>,
-    top: usize,
-    lines: &[String],
-    before: &str,
-    behind: &str,
+    export: &ItemUse,
+    enums_by_struct: &HashMap<String, Vec<String>>,
 ) {
-    let text = lines.join("\n");
-    match (text.is_empty(), last) {
-        (true, _) => {}
-        (false, Some(last)) => source.insert(last, format!("{before}{text}")),
-        (false, None) => source.insert(top, format!("{text}{behind}")),
+    // A new enum is in the module of its struct.
+    let mut enums_by_module = BTreeMap::<String, BTreeSet<&str>>::new();
+    for leaf in imports::leaves(export) {
+        let Some((struct_name, module)) = leaf.path.split_last() else { continue };
+        for name in enums_by_struct.get(struct_name).into_iter().flatten() {
+            enums_by_module.entry(module.join("::")).or_default().insert(name.as_str());
+        }
+    }
+
+    let visibility = format!("{} ", source.snippet(bytes(&export.vis)));
+    let range = bytes(&export.vis).start..bytes(export).end;
+    let plain_form = imports::simple(&export.tree);
+    for (from, mut names) in enums_by_module {
+        source.changes.extend(names.iter().map(|name| format!("+ export `{name}`")));
+        // A plain `use a::{B, C};` is rewritten. Any other form stays, and gets a line after it.
+        if let Some((_, written)) = &plain_form {
+            names.extend(written.iter().map(String::as_str));
+            source.replace(range.clone(), render::import(&visibility, &from, &names));
+        } else {
+            source.insert(range.end, format!("\n{}", render::import(&visibility, &from, &names)));
+        }
     }
 }
 
+/// Returns the start offset of an item with its `attributes`. `otherwise` is that of the item.
 fn start(attributes: &[syn::Attribute], otherwise: usize) -> usize {
     attributes.first().map_or(otherwise, |first| bytes(first).start.min(otherwise))
 }

@@ -160,17 +160,21 @@ impl SourceFile {
         let rest = self.snippet(range.end..self.text.len());
         let after_blanks = rest.trim_start_matches([' ', '\t']);
         let next_line = after_blanks.strip_prefix("\r\n").or(after_blanks.strip_prefix('\n'));
-        let left = match next_line.filter(|_| begins_line) {
-            Some(next) => next.trim_start_matches([' ', '\t']),
-            None => after_blanks,
+
+        // The indentation before the range stays and serves the next line, which loses its own.
+        let remaining = match next_line {
+            Some(next) if begins_line => next.trim_start_matches([' ', '\t']),
+            _ => after_blanks,
         };
-        self.replace(range.start..self.text.len() - left.len(), "");
+        self.replace(range.start..self.text.len() - remaining.len(), "");
     }
 
     /// Like [`Self::remove`], for an item of a list. The next line may have another indentation.
     pub(super) fn remove_item(&mut self, range: Range<usize>) {
         if self.snippet(range.end..self.text.len()).starts_with(['\r', '\n']) {
-            self.replace(self.snippet(0..range.start).trim_end().len()..range.end, "");
+            // Remove the line break and the indentation before the item instead of those after it.
+            let end_of_previous = self.snippet(0..range.start).trim_end().len();
+            self.replace(end_of_previous..range.end, "");
         } else {
             self.remove(range);
         }
@@ -200,13 +204,16 @@ impl SourceFile {
         let path = self.path.clone();
         let lost = std::mem::take(&mut self.lost);
         let mut edit = self.apply();
+
+        // Only the edited text shows which names are still used, so it is parsed again.
         if !lost.is_empty() {
             const GAP: &str = "\n\n\n";
             let had_gap = edit.after.contains(GAP);
             let mut source = Self::new(&path, edit.after)?;
             imports::prune(&mut source, &lost);
             edit.after = source.apply().after;
-            // A group of imports leaves the empty lines on both its sides.
+            // Removing a whole group of imports leaves two empty lines in a row. They are merged,
+            // unless the file had such a gap before.
             if !had_gap {
                 edit.after = edit.after.replace(GAP, "\n\n");
             }
@@ -214,15 +221,17 @@ impl SourceFile {
         Ok(edit)
     }
 
+    /// Applies the pending edits. New text gets the line endings of the file.
     fn apply(mut self) -> FileEdit {
         // The sort is stable, so edits at one offset keep their order.
         self.edits.sort_by_key(|(range, _)| (range.start, range.end));
-        let windows = self.text.contains("\r\n");
+        let has_crlf = self.text.contains("\r\n");
         let mut after = String::with_capacity(self.text.len() + 256);
+        // The end of the old text that has been copied or replaced. An edit may begin before it.
         let mut done = 0;
         for (range, text) in &self.edits {
             after.push_str(self.snippet(done..range.start.max(done)));
-            if windows {
+            if has_crlf {
                 after.push_str(&text.replace("\r\n", "\n").replace('\n', "\r\n"));
             } else {
                 after.push_str(text);

@@ -35,8 +35,10 @@ impl Types {
     /// Returns the type that a name means in a file: the file's own, or else the only one.
     pub(super) fn find(&self, name: &str, file: &Path) -> Option<&Place> {
         let places = self.0.get(name)?;
-        let own = places.iter().find(|(path, _)| path == file);
-        own.or(places.first().filter(|_| places.len() == 1))
+        if let [only] = &places[..] {
+            return Some(only);
+        }
+        places.iter().find(|(path, _)| path == file)
     }
 
     pub(super) fn places(&self) -> impl Iterator<Item = &Place> {

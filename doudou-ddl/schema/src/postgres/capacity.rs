@@ -9,7 +9,6 @@ pub(crate) fn capacity(table: &Table, column: &Column) -> Capacity {
     let Spelling { arguments, is_array, .. } = Spelling::of(&ty.sql);
     let argument = |at: usize| arguments.get(at).and_then(|argument| argument.parse::<u32>().ok());
     let sized = |family: &str, size: u64| Capacity::Sized(family.to_owned(), size);
-    let digits = u64::from(argument(0).unwrap_or(6));
     if let Some((_, labels)) = ty.enumeration {
         return if is_array {
             Capacity::Sized("enum[]".to_owned(), labels.len() as u64)
@@ -17,6 +16,9 @@ pub(crate) fn capacity(table: &Table, column: &Column) -> Capacity {
             Capacity::Labels(labels)
         };
     }
+
+    // A time keeps microseconds unless its type states fewer digits.
+    let digits = u64::from(argument(0).unwrap_or(6));
     match rust_type(&ty.sql) {
         Type::Int { bits, .. } => {
             let max = i64::MAX >> (64 - bits);
@@ -27,6 +29,7 @@ pub(crate) fn capacity(table: &Table, column: &Column) -> Capacity {
             (None, _) => Capacity::Decimal(u32::MAX, u32::MAX),
         },
         Type::Text => Capacity::Text(argument(0).map_or(u64::MAX, u64::from)),
+        // The size of a float is the number of bits in its mantissa.
         Type::Float => sized("float", 24),
         Type::Double => sized("float", 53),
         Type::Bytes => sized("bytes", u64::MAX),

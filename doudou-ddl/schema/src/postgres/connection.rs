@@ -13,7 +13,7 @@ use super::citus::{self, Cluster};
 use super::describe;
 use super::dialect::Postgres;
 use super::diff::compare::{self, Compared};
-use super::diff::{self, Planned, blocking};
+use super::diff::{self, Planned, Step, blocking};
 use super::inspect::{Catalog, queries};
 use super::model::Oid;
 use super::session::{Fault, Row, Session};
@@ -85,8 +85,10 @@ impl Connection {
 
     /// Returns the statement that gives a transaction the time zone of the service's own writes.
     pub(crate) fn zone_of_writers(&self) -> String {
-        let set = |zone: &String| format!("SET LOCAL TimeZone = {}; ", super::names::string(zone));
-        self.options.time_zone.as_ref().map(set).unwrap_or_default()
+        match &self.options.time_zone {
+            Some(zone) => format!("SET LOCAL TimeZone = {}; ", super::names::string(zone)),
+            None => String::new(),
+        }
     }
 
     pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
@@ -105,6 +107,7 @@ impl Connection {
         let mut other = Self::open(other).await?;
         let query = format!(
             "SELECT pg_try_advisory_xact_lock({}) AS is_taken, current_schema() AS schema",
+            // The key must fit a signed `bigint`.
             nonce >> 1
         );
         let mut rows = Vec::new();
@@ -116,6 +119,8 @@ impl Connection {
         self.end().await;
         other.end().await;
         other.close().await?;
+
+        // In the same database, the second session finds the lock held by the first.
         let [own, other] = &rows[..] else { return Ok(false) };
         Ok(own.flag("is_taken")
             && !other.flag("is_taken")
@@ -151,6 +156,7 @@ impl Connection {
         if self.session.is_citus { &Postgres::Citus } else { &Postgres::Plain }
     }
 
+    /// Runs `sql` in a transaction of its own. Returns `None` if it doesn't get its locks in time.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         self.session.begin("READ COMMITTED").await.map_err(|fault| fault.during(doing))?;
         let triggers = if self.session.is_citus { citus::sql::ALLOW_TRIGGERS } else { "" };
@@ -171,6 +177,7 @@ impl Connection {
         sql: &str,
     ) -> Result<Option<Rows>, Error> {
         let locks = self.attempt(doing, &vacuum::locks(sql)).await?;
+        // Each value of the result is SQL that takes one lock.
         let locks: String = locks.into_iter().flatten().flatten().flatten().collect();
         if locks.is_empty() {
             return Ok(None);
@@ -179,6 +186,8 @@ impl Connection {
         self.attempt(doing, &format!("{locks} {set_timeout}; {sql}")).await
     }
 
+    /// Returns the work for which a statement of the latest plan makes requests wait, or none if its
+    /// table has at most `rows` rows. An unknown statement counts as a rewrite.
     pub(crate) async fn blocking_work(
         &mut self,
         statement: &Statement,
@@ -196,6 +205,7 @@ impl Connection {
         Ok(if is_large? { cost.work } else { Work::None })
     }
 
+    /// Takes the advisory lock on a connection of its own, which holds it until the result is dropped.
     pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
         let connection = postgres::open(&self.options).await?.connection;
         let mut holder = Session { connection, ..self.session };
@@ -239,10 +249,14 @@ impl Connection {
         for (name, value) in [self.session.settings(), vec![("lock_timeout", &*timeout)]].concat() {
             let _ = writeln!(script, "SET {name} = {value};");
             // Only local settings reach the workers.
-            begin.extend(self.session.is_citus.then(|| format!("SET LOCAL {name} = {value};\n")));
+            if self.session.is_citus {
+                let _ = writeln!(begin, "SET LOCAL {name} = {value};");
+            }
         }
+
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
+            // The counts come first, because they read the tables as they are before the changes.
             let changes = group.iter().flat_map(|statement| &statement.changes);
             let mut statements: String = changes.filter_map(apply::recount).collect();
             statements.extend(group.iter().map(|statement| write(statement, &statement.sql)));
@@ -342,6 +356,7 @@ impl Connection {
         let planned = async {
             let home = self.home().await?;
             let options = Options::default();
+            // The plan for an empty database creates all tables.
             let empty = Catalog { namespaces: [home.clone()].into(), ..Catalog::default() };
             let compared =
                 compare::compare(&mut self.session, empty, &tables, &options, home).await;
@@ -401,6 +416,7 @@ impl Connection {
         Ok(home)
     }
 
+    /// Reads the catalogue, and pairs its tables with the declared ones.
     async fn compared(&mut self, tables: &[Table], options: &Options) -> Result<Compared, Error> {
         let home = self.home().await?;
         let mut scope = compare::scope(tables, &options.prefix, &home);
@@ -411,10 +427,12 @@ impl Connection {
         compare::compare(&mut self.session, catalog, tables, options, home).await.map_err(reading)
     }
 
+    /// Plans in the open transaction, and remembers the costs of the statements.
     async fn planned(&mut self, tables: &[Table], options: &Options) -> Result<Planned, Error> {
         let compared = self.compared(tables, options).await?;
+        // The session is in UTC, so only another zone needs conversions.
         let is_utc = self.options.zone().is_some_and(|zone| zone.is_utc());
-        let declared_zone = self.options.time_zone.clone().filter(|_| !is_utc);
+        let declared_zone = if is_utc { None } else { self.options.time_zone.clone() };
         let options = &Options { declared_zone, ..options.clone() };
         let mut planned = diff::plan(&mut self.session, &compared, options).await?;
         self.costs =
@@ -438,6 +456,7 @@ impl Connection {
                     .into(),
             ));
         }
+
         // Rolling back to the savepoint releases the tables, and keeps the advisory lock.
         self.session
             .query("SAVEPOINT plan; SET LOCAL transaction_read_only = on")
@@ -445,6 +464,7 @@ impl Connection {
             .map_err(reading)?;
         let Planned { plan, steps, .. } = self.planned(tables, options).await?;
         self.session.query("ROLLBACK TO plan; RELEASE plan").await.map_err(reading)?;
+
         admit(&plan, options, apply)?;
         if self.is_read_only && !plan.is_empty() {
             return Err(Error::Options(
@@ -453,23 +473,39 @@ impl Connection {
             ));
         }
         progress.admitted(&plan);
-        let is_single = apply::groups(&steps).count() <= 1
+
+        let report = self.run_steps(&steps, apply, progress).await?;
+        progress.committed(&plan.statements[..report.done.len()]);
+        Ok(report)
+    }
+
+    /// Runs the steps of an admitted plan: in the open transaction if they need no other, or else
+    /// on a second connection.
+    async fn run_steps(
+        &mut self,
+        steps: &[Step],
+        apply: &ApplyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Report, Error> {
+        let is_one_transaction = apply::groups(steps).count() <= 1
             && steps.iter().all(|step| step.cost.transaction.is_some());
         // This session's transaction must stay open to hold the advisory lock.
-        let mut second = if is_single { None } else { Some(self.second_session().await?) };
+        let mut second = if is_one_transaction { None } else { Some(self.second_session().await?) };
+
         let mut run = Run {
             session: second.as_mut().unwrap_or(&mut self.session),
             server: &self.options,
-            is_begun: is_single,
+            is_begun: is_one_transaction,
             allowed: &apply.allow,
             lock_wait_timeout: self.lock_wait_timeout,
             progress,
         };
-        let report = run.all(&steps).await;
+        let report = run.all(steps).await;
+
         if let Some(second) = second {
             let _ = second.connection.close().await;
         }
-        report.inspect(|report| progress.committed(&plan.statements[..report.done.len()]))
+        report
     }
 
     /// Opens the session for a plan of several transactions.

@@ -95,6 +95,7 @@ impl Dialect for Postgres {
     }
 
     fn code_names(&self) -> &'static str {
+        // Here and below, identifiers from 16384 on are those of objects that aren't built in.
         // The functions of extensions are compiled, and read no table of the user's.
         "SELECT relname FROM pg_class WHERE oid >= 16384 AND relkind = 'v' \
          UNION SELECT proname FROM pg_proc p JOIN pg_language l ON l.oid = prolang \
@@ -181,7 +182,10 @@ impl Dialect for Postgres {
 
     fn placeholder(&self, table: &Table, column: &Column) -> Option<String> {
         let ty = super::types::column_type(table, column);
-        ty.enumeration.is_none().then(|| format!("CAST(NULL AS {})", ty.sql))
+        if ty.enumeration.is_some() {
+            return None;
+        }
+        Some(format!("CAST(NULL AS {})", ty.sql))
     }
 
     fn literal(&self, column: &Column) -> String {
@@ -195,6 +199,8 @@ impl Dialect for Postgres {
         if id.auto.is_none() {
             return insert;
         }
+
+        // Move the sequence past the inserted ids, but never backwards.
         let sequence = format!(
             "pg_get_serial_sequence({}, {})::regclass",
             self.string(&table),
@@ -251,6 +257,12 @@ impl Dialect for Postgres {
     }
 
     fn right_probe(&self, right: Right, table: &TableName) -> Option<Probe> {
+        // The owner of a table may replace its triggers, and the other probes check the owner.
+        if right == Right::ReplaceTrigger {
+            return None;
+        }
+
+        // Both a trigger's function and a view are created in the table's namespace.
         let mut code = format!(
             "SELECT * INTO one FROM pg_class WHERE oid = {}; \
              IF NOT pg_has_role(one.relowner, 'USAGE') THEN \
@@ -259,6 +271,8 @@ impl Dialect for Postgres {
              RAISE 'grant the role CREATE on the schema %', one.relnamespace::regnamespace; END IF;",
             oid(table)
         );
+
+        // Also refuse the tables on which the trigger or the view wouldn't work.
         if right == Right::CreateTrigger {
             code += " IF row_security_active(one.oid) THEN \
                      RAISE 'row-level security hides rows; connect as a role with BYPASSRLS'; END IF; \
@@ -276,9 +290,14 @@ impl Dialect for Postgres {
                          version and run `doudou ddl sync --ignore-versions`'; END IF;";
             }
         }
-        (right != Right::ReplaceTrigger).then(|| Probe { sql: block(&code), codes: &[] })
+        Some(Probe { sql: block(&code), codes: &[] })
     }
 
+    /// The parts of the union find, in this order: the triggers with their code, the columns in their
+    /// `UPDATE OF`, the functions that mention the table, the objects that depend on a column, the
+    /// columns of the replica identity, the grants on columns, the views on the table or on its next
+    /// name, and the grants on the table that the view with that name lacks.
+    ///
     /// In `tgtype`, 3 stands for `BEFORE … FOR EACH ROW`, and 20 for `INSERT OR UPDATE`.
     fn unmanaged_objects(&self, table: &TableName, next_name: &str) -> String {
         format!(
@@ -345,7 +364,10 @@ impl Dialect for Postgres {
     }
 
     fn register(&self, table: &str) -> Option<String> {
-        matches!(self, Self::Citus).then(|| citus::sql::register_new(table))
+        match self {
+            Self::Plain => None,
+            Self::Citus => Some(citus::sql::register_new(table)),
+        }
     }
 
     fn mark_backfill(&self) -> &'static str {
@@ -370,8 +392,10 @@ impl Dialect for Postgres {
     }
 
     fn redefine(&self, column: &Column, _: &str) -> Option<String> {
-        let clause = format!("ALTER COLUMN {} SET NOT NULL", names::identifier(&column.name));
-        (!column.nullable).then_some(clause)
+        if column.nullable {
+            return None;
+        }
+        Some(format!("ALTER COLUMN {} SET NOT NULL", names::identifier(&column.name)))
     }
 
     fn requires_in_place(&self) -> bool {
@@ -381,6 +405,7 @@ impl Dialect for Postgres {
     fn after_fill(&self, table: &TableName, column: &str, twin: Option<&str>) -> Option<String> {
         let column = format!("({})", names::identifier(column));
         let mut sql = format!("ANALYZE (SKIP_LOCKED) {} {column}", self.table(table));
+        // The new name of a renamed column gets the grants of the old one.
         if let Some(twin) = twin {
             let grants = format!(
                 "SELECT attacl AS acl, {} AS columns FROM pg_attribute WHERE attrelid = {} AND attname = {}",

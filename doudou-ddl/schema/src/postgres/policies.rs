@@ -20,26 +20,32 @@ fn stored(table: &Table) -> String {
     format!("coalesce({})", names.collect::<Vec<_>>().join(", "))
 }
 
-/// Returns a query for the statements that a table still needs for the role, one in each row.
-#[must_use]
-pub fn missing_statements(table: &Table, role: &str) -> String {
-    let grantee = identifier(role);
-    // Another service, or the previous version, may have another role.
-    let policy = format!("doudou_only_{role}");
-    let policy = clip(&policy);
-    let role = string(role);
-    let mut steps = Vec::new();
-    // A statement has the name of an object between its two parts.
-    let mut step = |[start, object, end]: [&str; 3], from: String| {
-        let number = steps.len();
-        steps.push(format!(
-            "SELECT {number}, {} || {object} || {} FROM {from}",
-            string(start),
-            string(end)
-        ));
-    };
-    if let Some(tenant) = table.tenant() {
-        let column = identifier(&tenant.name);
+/// The parts of a query that writes statements, in the order in which those must run.
+///
+/// Each part may read `own`: the table's row of `pg_class`, with its quoted `name`.
+#[derive(Default)]
+struct Steps(Vec<String>);
+
+impl Steps {
+    /// Adds a statement for each row of `from`. It consists of the text `start`, the value of the
+    /// expression `object`, and the text `end`.
+    fn add(&mut self, start: &str, object: &str, end: &str, from: &str) {
+        let number = self.0.len();
+        let start = string(start);
+        let end = string(end);
+        self.0.push(format!("SELECT {number}, {start} || {object} || {end} FROM {from}"));
+    }
+
+    /// Adds the policy that limits `role` to the rows of one tenant, unless the table has it for this
+    /// role and this column.
+    fn limit_to_tenant(&mut self, tenant: &str, role: &str) {
+        let grantee = identifier(role);
+        // Another service, or the previous version, may have another role.
+        let policy = format!("doudou_only_{role}");
+        let policy = clip(&policy);
+        let role = string(role);
+        let column = identifier(tenant);
+
         let rule = format!(
             " AS RESTRICTIVE TO {grantee} USING (current_user <> {role} OR {column}::text = current_setting('{SETTING}', true))"
         );
@@ -50,42 +56,61 @@ pub fn missing_statements(table: &Table, role: &str) -> String {
              WHERE polrelid = own.oid AND polname = {} AND {}::regrole = ANY (polroles) AND attname = {})",
             string(policy),
             string(&grantee),
-            string(clip(&tenant.name))
+            string(clip(tenant))
         );
         let policy = identifier(policy);
-        step([&format!("DROP POLICY IF EXISTS {policy} ON "), "name", ""], lacks_rule.clone());
-        step([&format!("CREATE POLICY {policy} ON "), "name", &rule], lacks_rule);
-        // A table that has row-level security already keeps its own rules for everybody.
-        let is_open = "own WHERE NOT relrowsecurity";
-        step(["DROP POLICY IF EXISTS doudou_all ON ", "name", ""], is_open.to_owned());
-        step(["CREATE POLICY doudou_all ON ", "name", " USING (true)"], is_open.to_owned());
-        step(["ALTER TABLE ", "name", " ENABLE ROW LEVEL SECURITY"], is_open.to_owned());
+        self.add(&format!("DROP POLICY IF EXISTS {policy} ON "), "name", "", &lacks_rule);
+        self.add(&format!("CREATE POLICY {policy} ON "), "name", &rule, &lacks_rule);
     }
-    let to_role = &format!(" TO {grantee}");
-    let name = string(&qualified(&table.full_name()));
-    step(
-        ["GRANT USAGE ON SCHEMA ", "relnamespace::regnamespace", to_role],
-        format!("own WHERE NOT has_schema_privilege({role}, relnamespace, 'USAGE')"),
-    );
-    step(
-        ["GRANT SELECT, INSERT, UPDATE, DELETE ON ", "used::regclass", to_role],
-        format!(
+
+    /// Enables row-level security, with a policy that permits all rows: without one, it would hide
+    /// them all. A table that has row-level security already keeps its own rules for all roles.
+    fn enable_row_security(&mut self) {
+        let is_open = "own WHERE NOT relrowsecurity";
+        self.add("DROP POLICY IF EXISTS doudou_all ON ", "name", "", is_open);
+        self.add("CREATE POLICY doudou_all ON ", "name", " USING (true)", is_open);
+        self.add("ALTER TABLE ", "name", " ENABLE ROW LEVEL SECURITY", is_open);
+    }
+
+    /// Grants `role` the rights that it lacks on a table, its namespace and its sequences.
+    fn grant_rights(&mut self, table: &Table, role: &str) {
+        let to_role = format!(" TO {}", identifier(role));
+        let role = string(role);
+
+        let schemas = format!("own WHERE NOT has_schema_privilege({role}, relnamespace, 'USAGE')");
+        self.add("GRANT USAGE ON SCHEMA ", "relnamespace::regnamespace", &to_role, &schemas);
+
+        // During a rename, the struct's name is a view, which needs the rights too.
+        let name = string(&qualified(&table.full_name()));
+        let tables = format!(
             "(SELECT oid FROM own UNION SELECT to_regclass({name})) AS tables (used) \
              WHERE NOT has_table_privilege({role}, used, 'SELECT')"
-        ),
-    );
-    step(
-        ["GRANT USAGE ON SEQUENCE ", "seqrelid::regclass", to_role],
-        format!(
+        );
+        self.add("GRANT SELECT, INSERT, UPDATE, DELETE ON ", "used::regclass", &to_role, &tables);
+
+        let sequences = format!(
             "own JOIN pg_depend ON refobjid = own.oid AND deptype = 'a' JOIN pg_sequence \
              ON seqrelid = objid WHERE NOT has_sequence_privilege({role}, seqrelid, 'USAGE')"
-        ),
-    );
+        );
+        self.add("GRANT USAGE ON SEQUENCE ", "seqrelid::regclass", &to_role, &sequences);
+    }
+}
+
+/// Returns a query for the statements that a table still needs for the role, one in each row.
+#[must_use]
+pub fn missing_statements(table: &Table, role: &str) -> String {
+    let mut steps = Steps::default();
+    if let Some(tenant) = table.tenant() {
+        steps.limit_to_tenant(&tenant.name, role);
+        steps.enable_row_security();
+    }
+    steps.grant_rights(table, role);
+
     format!(
         "WITH own AS (SELECT *, oid::regclass::text AS name FROM pg_class WHERE oid = {}) \
          SELECT statement FROM ({}) AS steps (number, statement) ORDER BY number",
         stored(table),
-        steps.join(" UNION ALL ")
+        steps.0.join(" UNION ALL ")
     )
 }
 

@@ -76,7 +76,7 @@ pub(super) struct Fault {
 }
 
 impl Fault {
-    /// Whether a value or a row is the cause.
+    /// Whether a value or a row is the cause: a data exception, or a violated constraint.
     pub(super) fn is_about_rows(&self) -> bool {
         self.code.starts_with("22") || self.code.starts_with("23")
     }
@@ -86,12 +86,12 @@ impl Fault {
         self.is_about_rows() || self.code == "2BP01"
     }
 
-    /// Whether the SQL itself is wrong.
+    /// Whether the SQL itself is wrong. Its class of codes also has that for a missing privilege.
     pub(super) fn is_about_sql(&self) -> bool {
         self.code.starts_with("42") && self.code != "42501"
     }
 
-    /// Whether another session's lock is the cause.
+    /// Whether another session's lock is the cause: through a timeout, or a deadlock.
     pub(super) fn is_about_locks(&self) -> bool {
         matches!(&*self.code, "55P03" | "40P01")
     }
@@ -109,21 +109,28 @@ impl From<sqlx::Error> for Fault {
             return Self { code: String::new(), message: postgres::describe(&error) };
         };
         let mut message = error.message().to_owned();
-        message.extend(error.detail().map(|detail| format!(" ({})", detail.replace('\n', "; "))));
-        message += match error.code() {
-            "25006" => "; connect to the primary server to change tables",
-            // The server adds a hint only for the owner. Unlike the message, neither sign is translated.
-            "42501" if error.routine() == Some("check_enable_rls") && error.hint().is_some() => {
-                "; the table forces row-level security on its owner: use a role with BYPASSRLS, or \
-                 run `ALTER TABLE … NO FORCE ROW LEVEL SECURITY` until the change is done"
-            }
-            "42501" => "; connect as the owner of the tables, or grant the missing right",
-            "42704" | "42883" => "; if it belongs to an extension, run `CREATE EXTENSION` first",
-            "53200" => "; raise `max_locks_per_transaction`, or change fewer tables at once",
-            "55P03" => "; end the long transaction that uses the table, or raise the timeout",
-            _ => "",
-        };
+        if let Some(detail) = error.detail() {
+            message += &format!(" ({})", detail.replace('\n', "; "));
+        }
+        message += advice(error);
         Self { code: error.code().to_owned(), message }
+    }
+}
+
+/// Returns the end of a message that tells what to do about an error, or nothing.
+fn advice(error: &PgDatabaseError) -> &'static str {
+    match error.code() {
+        "25006" => "; connect to the primary server to change tables",
+        // The server adds a hint only for the owner. Unlike the message, neither sign is translated.
+        "42501" if error.routine() == Some("check_enable_rls") && error.hint().is_some() => {
+            "; the table forces row-level security on its owner: use a role with BYPASSRLS, or \
+             run `ALTER TABLE … NO FORCE ROW LEVEL SECURITY` until the change is done"
+        }
+        "42501" => "; connect as the owner of the tables, or grant the missing right",
+        "42704" | "42883" => "; if it belongs to an extension, run `CREATE EXTENSION` first",
+        "53200" => "; raise `max_locks_per_transaction`, or change fewer tables at once",
+        "55P03" => "; end the long transaction that uses the table, or raise the timeout",
+        _ => "",
     }
 }
 
@@ -140,6 +147,7 @@ impl Session {
         }
     }
 
+    /// Runs one or more statements, and returns the rows of all of them.
     pub(super) async fn query(&mut self, sql: &str) -> Result<Vec<Row>, Fault> {
         let messages =
             if self.is_citus { citus::sql::statements(sql).collect() } else { vec![sql] };
@@ -158,9 +166,16 @@ impl Session {
 
     /// Returns [`SETTINGS`], and those that only some servers have.
     pub(super) fn settings(&self) -> Vec<(&'static str, &'static str)> {
-        let newer = (self.version >= 17).then_some(("transaction_timeout", "0"));
-        let citus = citus::sql::SETTINGS.into_iter().filter(|_| self.is_citus);
-        citus.chain(SETTINGS).chain(newer).collect()
+        let mut settings = Vec::new();
+        // These come first, because they pass the later ones on to the workers.
+        if self.is_citus {
+            settings.extend(citus::sql::SETTINGS);
+        }
+        settings.extend(SETTINGS);
+        if self.version >= 17 {
+            settings.push(("transaction_timeout", "0"));
+        }
+        settings
     }
 
     /// Begins a transaction with the [settings](Self::settings).
@@ -191,31 +206,23 @@ impl Session {
         if queries.is_empty() {
             return Ok(results);
         }
+
         self.query("SAVEPOINT attempt").await?;
-        // A syntax error fails a batch before its first query, so it must be searched for.
         let mut size = BATCH;
         while results.len() < queries.len() {
             let done = results.len();
-            let mut rows = Vec::new();
             let batch = &queries[done..queries.len().min(done + size)];
-            let sql = self.for_primary(&batch.join(";\n"));
-            let mut stream = self.connection.fetch_many(AssertSqlSafe(sql));
-            let fault = loop {
-                match stream.try_next().await {
-                    Ok(Some(Either::Right(row))) => rows.push(Row(row)),
-                    Ok(Some(Either::Left(_))) => results.push(Ok(std::mem::take(&mut rows))),
-                    Ok(None) => break None,
-                    Err(error) => break Some(Fault::from(error)),
-                }
-            };
-            drop(stream);
-            results.truncate(done + batch.len());
-            let Some(fault) = fault else { continue };
+            let Err(fault) = self.run_batch(batch, &mut results).await else { continue };
+
             if fault.is_about_locks() {
                 return Err(fault);
             }
+            // The failure has aborted the transaction, and skipped the rest of the batch.
             self.query("ROLLBACK TO attempt").await.map_err(|_| fault.clone())?;
-            if fault.code == "42601" && results.len() == done && batch.len() > 1 {
+
+            // A syntax error fails a batch before its first query, so it must be searched for.
+            let is_syntax_error = fault.code == "42601" && results.len() == done;
+            if is_syntax_error && batch.len() > 1 {
                 size = batch.len() / 2;
             } else {
                 results.push(Err(fault));
@@ -224,5 +231,31 @@ impl Session {
         }
         self.query("RELEASE attempt").await?;
         Ok(results)
+    }
+
+    /// Sends queries in one message, and adds the rows of each to `results` until one fails.
+    async fn run_batch(
+        &mut self,
+        batch: &[String],
+        results: &mut Vec<Result<Vec<Row>, Fault>>,
+    ) -> Result<(), Fault> {
+        let length_after_batch = results.len() + batch.len();
+        let sql = self.for_primary(&batch.join(";\n"));
+        let mut stream = self.connection.fetch_many(AssertSqlSafe(sql));
+
+        let mut rows = Vec::new();
+        let outcome = loop {
+            match stream.try_next().await {
+                Ok(Some(Either::Right(row))) => rows.push(Row(row)),
+                // This marks the end of a query's rows.
+                Ok(Some(Either::Left(_))) => results.push(Ok(std::mem::take(&mut rows))),
+                Ok(None) => break Ok(()),
+                Err(error) => break Err(Fault::from(error)),
+            }
+        };
+
+        // `for_primary` may have added a statement, whose result isn't wanted.
+        results.truncate(length_after_batch);
+        outcome
     }
 }

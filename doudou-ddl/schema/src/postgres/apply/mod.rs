@@ -28,6 +28,10 @@ use crate::plan::{
 /// `deadlock_timeout`, so that a request never fails as the victim of a deadlock.
 const LOCK_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The SQLSTATE for a name that a table or an index has already.
+const DUPLICATE_RELATION: &str = "42P07";
+
+/// The execution of one plan.
 pub(super) struct Run<'a> {
     pub(super) session: &'a mut Session,
     pub(super) server: &'a postgres::Options,
@@ -67,41 +71,56 @@ impl Run<'_> {
         let mut report = Report::default();
         for group in groups(steps) {
             let first = report.done.len();
-            let stop = match self.with_retries(group, first).await {
-                Ok(times) => {
-                    for ((step, took), number) in group.iter().zip(times).zip(first..) {
-                        self.progress.done(number, &step.statement.render(), took);
-                        report.done.push(Done { statement: step.statement.render(), took });
-                    }
-                    continue;
+            match self.with_retries(group, first).await {
+                Ok(times) => self.report_done(&mut report, group, times),
+                Err(stop) => {
+                    report
+                        .not_tried
+                        .extend(steps[first..].iter().map(|step| step.statement.render()));
+                    return self.report_stop(report, group, stop);
                 }
-                Err(stop) => stop,
-            };
-            report.not_tried.extend(steps[first..].iter().map(|step| step.statement.render()));
-            let (at, mut message) = match stop {
-                Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
-                Stop::Outdated(change) => {
-                    let error = if self.allowed.contains(&Allow::DataLoss) {
-                        Error::Graver(vec![*change])
-                    } else {
-                        Error::Refused(vec![*change])
-                    };
-                    if first == 0 {
-                        return Err(error);
-                    }
-                    (0, error.to_string())
-                }
-                Stop::Failed(at, fault) if first == 0 && fault.is_refusal() => {
-                    return Err(Error::Refused(vec![refused(&group[at], &fault)]));
-                }
-                Stop::Failed(at, fault) => (at, fault.message),
-            };
-            if group.len() > 1 {
-                message += "; its whole transaction was rolled back";
             }
-            report.failed = Some(Failed { statement: report.not_tried.remove(at), message });
-            break;
         }
+        Ok(report)
+    }
+
+    /// Adds the steps of a committed group to the report, and to the progress.
+    fn report_done(&mut self, report: &mut Report, group: &[Step], times: Vec<Duration>) {
+        for (step, took) in group.iter().zip(times) {
+            self.progress.done(report.done.len(), &step.statement.render(), took);
+            report.done.push(Done { statement: step.statement.render(), took });
+        }
+    }
+
+    /// Completes the report of a run that has stopped at `group`, with which `not_tried` begins.
+    ///
+    /// A refusal is an error only while nothing is committed. Later it is a failed statement, so
+    /// that the caller learns what was done.
+    fn report_stop(&self, mut report: Report, group: &[Step], stop: Stop) -> Result<Report, Error> {
+        let is_unchanged = report.done.is_empty();
+        let (at, mut message) = match stop {
+            Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
+            Stop::Outdated(change) => {
+                let error = if self.allowed.contains(&Allow::DataLoss) {
+                    Error::Graver(vec![*change])
+                } else {
+                    Error::Refused(vec![*change])
+                };
+                if is_unchanged {
+                    return Err(error);
+                }
+                (0, error.to_string())
+            }
+            Stop::Failed(at, fault) if is_unchanged && fault.is_refusal() => {
+                return Err(Error::Refused(vec![refused(&group[at], &fault)]));
+            }
+            Stop::Failed(at, fault) => (at, fault.message),
+        };
+
+        if group.len() > 1 {
+            message += "; its whole transaction was rolled back";
+        }
+        report.failed = Some(Failed { statement: report.not_tried.remove(at), message });
         Ok(report)
     }
 
@@ -118,6 +137,7 @@ impl Run<'_> {
                 Err(Stop::Failed(_, fault))
                     if fault.is_about_locks() && Instant::now() < deadline =>
                 {
+                    // The pause lets the waiting requests pass, and grows with each attempt.
                     attempts += 1;
                     tokio::time::sleep(LOCK_ATTEMPT_TIMEOUT / 2 * attempts.min(8)).await;
                 }
@@ -126,12 +146,17 @@ impl Run<'_> {
         }
     }
 
+    /// Runs the step at position `at` of a group whose first step has the number `first`. Returns
+    /// its time.
     async fn step(&mut self, step: &Step, first: usize, at: usize) -> Result<Duration, Stop> {
         if self.progress.interrupted() {
             return Err(Stop::Interrupted);
         }
         self.progress.started(first + at, &step.statement.render());
         let start = Instant::now();
+
+        // Two helpers run beside the statement, and never finish. One cancels it when the run is
+        // aborted. The other reports the progress of a concurrent build: a step with a cleanup.
         let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
         let server = self.server;
         let sql = &step.statement.sql;
@@ -149,57 +174,69 @@ impl Run<'_> {
         Ok(start.elapsed())
     }
 
+    /// Runs a step outside a transaction. No rollback undoes its failure, so its cleanup must.
     async fn concurrently(&mut self, step: &Step, number: usize) -> Result<Vec<Duration>, Stop> {
         let result = self.step(step, number, 0).await;
         if let (Err(Stop::Failed(_, fault)), Some(cleanup)) = (&result, &step.cleanup) {
             // An object that had the name before isn't this step's. The next run drops leftovers.
-            if fault.code != "42P07" {
+            if fault.code != DUPLICATE_RELATION {
                 let _ = self.session.query(cleanup).await;
             }
         }
         result.map(|took| vec![took])
     }
 
+    /// Runs a group as one transaction, and rolls it back if it stops. `attempts` is the number of
+    /// earlier ones that didn't get their locks.
     async fn transaction(
         &mut self,
         group: &[Step],
         first: usize,
         attempts: u32,
     ) -> Result<Vec<Duration>, Stop> {
-        let failed = |fault| Stop::Failed(0, fault);
-        let (begun, commit, rollback) = if self.is_begun {
-            (
-                self.session.query("SAVEPOINT run").await.map(drop),
-                "COMMIT AND CHAIN",
-                "ROLLBACK TO run",
-            )
-        } else {
-            (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK")
-        };
-        let result = async {
-            begun.map_err(failed)?;
-            if self.progress.interrupted() {
-                return Err(Stop::Interrupted);
-            }
-            self.lock_tables(group, attempts).await.map_err(failed)?;
-            self.count_again(group).await?;
-            let mut times = Vec::with_capacity(group.len());
-            for (at, step) in group.iter().enumerate() {
-                times.push(self.step(step, first, at).await?);
-            }
-            self.session.query(commit).await.map_err(failed)?;
-            Ok(times)
-        }
-        .await;
+        let result = self.run_and_commit(group, first, attempts).await;
         if result.is_err() {
+            let rollback = if self.is_begun { "ROLLBACK TO run" } else { "ROLLBACK" };
             // If this fails too, the connection is lost, which rolls back as well.
             let _ = self.session.query(rollback).await;
         }
         result
     }
 
+    /// Does the work of [`transaction`](Self::transaction), apart from the rollback.
+    async fn run_and_commit(
+        &mut self,
+        group: &[Step],
+        first: usize,
+        attempts: u32,
+    ) -> Result<Vec<Duration>, Stop> {
+        // A failure outside a step is reported for the first one.
+        let failed = |fault| Stop::Failed(0, fault);
+        if self.is_begun {
+            // The open transaction may hold the advisory lock, which must outlast a failed attempt.
+            self.session.query("SAVEPOINT run").await.map_err(failed)?;
+        } else {
+            self.session.begin("READ COMMITTED").await.map_err(failed)?;
+        }
+        if self.progress.interrupted() {
+            return Err(Stop::Interrupted);
+        }
+
+        self.lock_tables(group, attempts).await.map_err(failed)?;
+        self.count_again(group).await?;
+        let mut times = Vec::with_capacity(group.len());
+        for (at, step) in group.iter().enumerate() {
+            times.push(self.step(step, first, at).await?);
+        }
+
+        let commit = if self.is_begun { "COMMIT AND CHAIN" } else { "COMMIT" };
+        self.session.query(commit).await.map_err(failed)?;
+        Ok(times)
+    }
+
     /// Takes the locks of a transaction within one [`LOCK_ATTEMPT_TIMEOUT`].
     async fn lock_tables(&mut self, group: &[Step], attempts: u32) -> Result<(), Fault> {
+        // Each table gets the strongest lock that one of the steps needs.
         let mut wanted = BTreeMap::new();
         for step in group {
             for table in &step.tables {
@@ -207,6 +244,8 @@ impl Run<'_> {
                 *lock = step.cost.lock.max(*lock);
             }
         }
+
+        // A table that the role doesn't own, such as a referenced one, is left to its statement.
         let query = format!(
             "SELECT oid::regclass AS name, oid FROM pg_class \
              WHERE oid IN {} AND pg_has_role(relowner, 'USAGE') ORDER BY oid",
@@ -219,17 +258,24 @@ impl Run<'_> {
         if attempts % 2 == 1 {
             locks.reverse();
         }
-        let attempt = LOCK_ATTEMPT_TIMEOUT.min(self.lock_wait_timeout);
+
         // This lock blocks no request, and only a long wait for it cancels an autovacuum.
         for (name, _) in &locks {
             self.lock_table(name, TableLock::ShareUpdateExclusive, self.lock_wait_timeout).await?;
         }
-        let deadline = Instant::now() + attempt;
-        for (name, lock) in locks.iter().filter(|lock| lock.1 > TableLock::ShareUpdateExclusive) {
-            self.lock_table(name, *lock, deadline.saturating_duration_since(Instant::now()))
-                .await?;
+
+        // The stronger locks block requests, so all of them share one short wait.
+        let timeout = LOCK_ATTEMPT_TIMEOUT.min(self.lock_wait_timeout);
+        let deadline = Instant::now() + timeout;
+        for (name, lock) in locks {
+            if lock > TableLock::ShareUpdateExclusive {
+                let remaining = deadline.saturating_duration_since(Instant::now());
+                self.lock_table(name, lock, remaining).await?;
+            }
         }
-        self.session.query(&lock_timeout(attempt)).await.map(drop)
+
+        // The statements wait no longer for any lock that they take themselves.
+        self.session.query(&lock_timeout(timeout)).await.map(drop)
     }
 
     async fn lock_table(
@@ -250,12 +296,12 @@ impl Run<'_> {
     async fn count_again(&mut self, group: &[Step]) -> Result<(), Stop> {
         for (at, Step { statement, .. }) in group.iter().enumerate() {
             for change in &statement.changes {
-                let is_lossy = change.allow == Some(Allow::DataLoss);
-                let Some(stake) = change.at_stake.as_ref().filter(|_| is_lossy) else {
+                let (Some(Allow::DataLoss), Some(stake)) = (change.allow, &change.at_stake) else {
                     continue;
                 };
                 let count = self.session.value(&stake.query).await;
                 let rows = count.map_err(|fault| Stop::Failed(at, fault))?.parse().ok();
+                // The permission covers only the rows that the plan has counted.
                 if rows > stake.rows {
                     let change = Change {
                         at_stake: Some(AtStake { rows, ..stake.clone() }),

@@ -21,6 +21,7 @@ pub(super) async fn watch(
     tables: &[Oid],
     mut report: impl FnMut(&Stage),
 ) -> Infallible {
+    // The block ends only at a failure, or at once if there is no interval.
     let poll = async {
         let interval = interval?;
         tokio::time::sleep(interval).await;

@@ -13,6 +13,8 @@ const TABLES: &str = "
     LEFT JOIN pg_dist_partition ON logicalrelid = c.oid WHERE relkind IN ('r', 'p')";
 
 impl Placement {
+    /// Reads a row of [`TABLES`]. A table that Citus doesn't know has no replication model, a
+    /// reference table has `t`, and a local one has no colocation group.
     fn of(row: &Row) -> Self {
         match (row.optional("repmodel"), row.text("colocationid")) {
             (None, _) => Self::Plain,
@@ -46,7 +48,9 @@ impl Cluster {
             for row in session.query(TABLES).await? {
                 let name = Name::new(row.text("nspname"), row.text("relname"));
                 cluster.groups.insert(name.clone(), row.number("colocationid"));
-                cluster.secured.extend(row.flag("relrowsecurity").then(|| name.clone()));
+                if row.flag("relrowsecurity") {
+                    cluster.secured.push(name.clone());
+                }
                 cluster.tables.insert(name, Placement::of(&row));
             }
         }

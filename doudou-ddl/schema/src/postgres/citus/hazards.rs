@@ -5,7 +5,25 @@ use super::sql;
 use crate::declared::Table;
 use crate::postgres::model::{Name, Placement};
 
+/// A declared table that exists.
+struct Stored<'a> {
+    declared: &'a Table,
+    name: &'a Name,
+    placement: &'a Placement,
+}
+
 impl Cluster {
+    /// Finds the existing table of a struct. During a rename, its new name is a view, and the table
+    /// has the old one.
+    fn stored<'a>(&'a self, declared: &'a Table, home: &str) -> Option<Stored<'a>> {
+        let new_name = Name::of(&declared.full_name(), home);
+        let (name, placement) = match self.tables.get_key_value(&new_name) {
+            Some(found) => found,
+            None => self.tables.get_key_value(&new_name.beside(declared.renamed_from.as_ref()?))?,
+        };
+        Some(Stored { declared, name, placement })
+    }
+
     /// Describes each broken guarantee with its cure. `has_role` is set with `DB_TENANT_ROLE`.
     pub(crate) fn hazards(
         &self,
@@ -13,22 +31,21 @@ impl Cluster {
         (home, prefix): (&str, &str),
         has_role: bool,
     ) -> Vec<(String, String)> {
-        // During the rename of a table, its new name is a view.
-        let stored = declared.iter().filter_map(|table| {
-            let name = Name::of(&table.full_name(), home);
-            let former = || self.tables.get_key_value(&name.beside(table.renamed_from.as_ref()?));
-            Some((table, self.tables.get_key_value(&name).or_else(former)?))
-        });
-        let stored: Vec<_> = stored.collect();
-        let at_home = self.tables.iter().filter(|(name, _)| name.namespace == home);
-        let mut used = at_home.chain(stored.iter().map(|(_, found)| *found));
-        if !used.any(|(_, placement)| placement.is_on_workers()) {
+        let stored: Vec<_> = declared.iter().filter_map(|table| self.stored(table, home)).collect();
+
+        // All guarantees hold while the program's rows are on the coordinator.
+        let uses_workers = stored.iter().any(|table| table.placement.is_on_workers())
+            || self
+                .tables
+                .iter()
+                .any(|(name, placement)| name.namespace == home && placement.is_on_workers());
+        if !uses_workers {
             return Vec::new();
         }
 
         let mut hazards = Vec::new();
-        let plain = stored.iter().filter(|(_, (_, placement))| **placement == Placement::Plain);
-        let left: Vec<_> = plain.map(|(_, (name, _))| name.label(home)).collect();
+        let plain = stored.iter().filter(|table| *table.placement == Placement::Plain);
+        let left: Vec<_> = plain.map(|table| table.name.label(home)).collect();
         if !left.is_empty() {
             let problem = format!(
                 "Citus doesn't know these tables, so they commit apart from the distributed ones, \
@@ -39,6 +56,7 @@ impl Cluster {
                         `create_distributed_table` or `create_reference_table` for each";
             hazards.push((problem, cure.to_owned()));
         }
+
         let calls = self.unregistered(home, prefix).into_iter().map(sql::register);
         let calls = calls.collect::<Vec<_>>().join("; ");
         if !calls.is_empty() {
@@ -46,15 +64,17 @@ impl Cluster {
                            the workers of Citus";
             hazards.push((problem.to_owned(), format!("run `{calls}`")));
         }
-        let is_leaky = |(table, (_, placement)): &(&Table, (_, &Placement))| {
-            table.tenant().is_some() && **placement != Placement::Plain
-        };
-        if has_role && stored.iter().any(is_leaky) {
+
+        let has_tenants_in_citus = stored
+            .iter()
+            .any(|table| table.declared.tenant().is_some() && *table.placement != Placement::Plain);
+        if has_role && has_tenants_in_citus {
             let problem = "Citus copies restrictive policies as permissive ones, so DB_TENANT_ROLE \
                            would see the rows of all tenants";
             hazards.push((problem.to_owned(), "remove DB_TENANT_ROLE".to_owned()));
         }
-        for (_, (name, placement)) in &stored {
+
+        for &Stored { name, placement, .. } in &stored {
             if placement.is_on_workers() && self.secured.contains(name) {
                 let problem = format!(
                     "the row-level security of `{}` doesn't hold on the workers of Citus, which \

@@ -18,9 +18,12 @@ pub(crate) const ALLOW_TRIGGERS: &str = "SET LOCAL citus.enable_unsafe_triggers 
 /// Splits SQL into statements. Citus would send the whole message to a worker for each of them.
 pub(crate) fn statements(sql: &str) -> impl Iterator<Item = &str> {
     let ends = lexer::with_comments(sql, SYNTAX).filter(|token| token.is(";"));
-    ends.map(|token| token.start)
-        .chain([sql.len()])
-        .scan(0, |start, end| Some(sql[std::mem::replace(start, end + 1)..end].trim_start()))
+    let mut start = 0;
+    ends.map(|token| token.start).chain([sql.len()]).map(move |end| {
+        let statement = sql[start..end].trim_start();
+        start = end + 1;
+        statement
+    })
 }
 
 /// Returns the statements that add one of doudou's own tables to the metadata.
@@ -53,9 +56,10 @@ pub(crate) fn register_new(table: &str) -> String {
 pub(crate) fn in_update(sql: &str) -> String {
     let mut tokens = lexer::with_comments(sql, SYNTAX)
         .filter(|token| token.kind != Kind::Comment && !token.is("( )"));
-    match tokens.nth(1) {
-        // In a subquery, a literal would no longer take the column's type.
-        None => sql.to_owned(),
-        Some(_) => format!("(SELECT {sql} FROM (VALUES (1)) AS doudou_one (doudou_one))"),
+    // A single token needs no subquery, and in one a literal would no longer take the column's type.
+    let is_single_token = tokens.nth(1).is_none();
+    if is_single_token {
+        return sql.to_owned();
     }
+    format!("(SELECT {sql} FROM (VALUES (1)) AS doudou_one (doudou_one))")
 }

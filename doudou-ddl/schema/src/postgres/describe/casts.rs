@@ -16,6 +16,8 @@ impl Describe<'_> {
         if self.prefix.is_empty() || enums.is_empty() {
             return;
         }
+
+        // The struct is copied, because its expressions can be listed only for editing.
         let mut stated = self.stated.map(|(declared, _)| declared.clone()).unwrap_or_default();
         let stated: Vec<_> = stated.expressions_mut().collect();
         for sql in described.expressions_mut().filter(|sql| !stated.contains(sql)) {
@@ -29,35 +31,43 @@ impl Describe<'_> {
 fn without_casts(sql: &str, enums: &BTreeSet<&str>) -> String {
     const LISTS: [(&str, &str); 2] = [("= ANY (ARRAY[", "IN ("), ("<> ALL (ARRAY[", "NOT IN (")];
     let mut text = String::new();
+    // The end of the part of `sql` that `text` stands for.
     let mut copied = 0;
     let mut is_in_list = false;
     for window in tokens(sql).windows(4) {
+        // Find a label, two colons and one of the enums.
         let [label @ Spanned { token: Token::Text(_), .. }, _, _, ty] = window else { continue };
         let name = sql[label.end..ty.end].strip_prefix("::").map(|name| name.trim_matches('"'));
         if !name.is_some_and(|name| enums.contains(name)) {
             continue;
         }
+
+        // The cast can go only where the server infers the label's type.
         let before = &sql[copied..label.start];
-        let rest = &sql[ty.end..];
-        let list =
-            LISTS.iter().find_map(|(old, new)| Some([before.strip_suffix(old)?, new].concat()));
-        let is_whole = label.start == 0 && matches!(rest, "" | "[]");
-        let is_compared = before.trim_end().ends_with(['=', '<', '>']) && !rest.starts_with(':');
-        is_in_list |= list.is_some();
+        let after = &sql[ty.end..];
+        let list_start = LISTS
+            .iter()
+            .find_map(|(printed, short)| Some(format!("{}{short}", before.strip_suffix(printed)?)));
+        let is_whole = label.start == 0 && matches!(after, "" | "[]");
+        let is_compared = before.trim_end().ends_with(['=', '<', '>']) && !after.starts_with(':');
+        is_in_list |= list_start.is_some();
         if !(is_in_list || is_whole || is_compared) {
             continue;
         }
-        text += list.as_deref().unwrap_or(before);
+
+        text += list_start.as_deref().unwrap_or(before);
         text += &sql[label.start..label.end];
-        let rest = match rest.strip_prefix(']').filter(|_| is_in_list) {
-            Some(after_list) => {
-                is_in_list = false;
-                after_list
-            }
-            None => rest.strip_prefix("[]").unwrap_or(rest),
+
+        // Skip the cast, and with it the bracket that ends a list or the brackets of an array type.
+        let rest = if is_in_list && let Some(after_list) = after.strip_prefix(']') {
+            is_in_list = false;
+            after_list
+        } else {
+            after.strip_prefix("[]").unwrap_or(after)
         };
         copied = sql.len() - rest.len();
     }
-    // A list that ends with something else than a label has kept its bracket.
+
+    // A list that ends with something else than a label has kept its bracket, so nothing is changed.
     if is_in_list { sql.to_owned() } else { text + &sql[copied..] }
 }

@@ -3,89 +3,85 @@
 use super::Describe;
 use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls, names};
 use crate::postgres::diff::compare::inherited_name;
-use crate::postgres::model::{Check, ForeignKey, Index, Part, PartKey, Placement, Role, write};
+use crate::postgres::model::{
+    Check, ForeignKey, Index, Part, PartKey, Placement, Role, Table, write,
+};
 use crate::postgres::names::{Key, LEFTOVER, clip, range_check};
 use crate::postgres::types::column_type;
 use crate::postgres::{expression, search};
 
 fn part(part: &Part) -> IndexPart {
-    let nulls = if part.nulls_first { Nulls::First } else { Nulls::Last };
+    let key = match &part.key {
+        PartKey::Column(name) => IndexKey::Column(name.clone()),
+        PartKey::Expression(sql) => IndexKey::Expression(sql.text.clone()),
+    };
+    // The place of `NULL` is stated only if it isn't the default for the direction.
+    let nulls = match (part.nulls_first, part.descending) {
+        (true, false) => Some(Nulls::First),
+        (false, true) => Some(Nulls::Last),
+        _ => None,
+    };
     IndexPart {
         collation: part.collation.clone(),
         ops: part.ops.as_ref().map(|ops| ops.text.clone()),
         descending: part.descending,
-        nulls: (part.nulls_first != part.descending).then_some(nulls),
-        ..IndexPart::new(match &part.key {
-            PartKey::Column(name) => IndexKey::Column(name.clone()),
-            PartKey::Expression(sql) => IndexKey::Expression(sql.text.clone()),
+        nulls,
+        ..IndexPart::new(key)
+    }
+}
+
+/// The existing keys of a table that are yet to be described.
+///
+/// Each `claim_` method takes the name of a declared key. It returns whether the declaration is still
+/// right, and removes the existing key that it describes. A key that PostgreSQL has no use for is
+/// missing from `wanted`, and stays in the struct.
+struct Undescribed<'a> {
+    indexes: Vec<&'a Index>,
+    foreign_keys: Vec<&'a ForeignKey>,
+    checks: Vec<&'a Check>,
+}
+
+impl Undescribed<'_> {
+    fn claim_index(&mut self, wanted: &Table, name: &str) -> bool {
+        let Some(new) = wanted.indexes.iter().find(|index| index.name == name) else { return true };
+        take(&mut self.indexes, |old| {
+            old.name == name && new.is_like(old) && new.comment == old.comment
         })
+    }
+
+    fn claim_foreign_key(&mut self, wanted: &Table, name: &str) -> bool {
+        let Some(new) = wanted.foreign_keys.iter().find(|key| key.name == name) else {
+            return true;
+        };
+        take(&mut self.foreign_keys, |old| {
+            old.name == name && new.reference == old.reference && (old.is_valid || !new.is_valid)
+        })
+    }
+
+    fn claim_check(&mut self, wanted: &Table, name: &str) -> bool {
+        let Some(new) = wanted.checks.iter().find(|check| check.name == name) else { return true };
+        take(&mut self.checks, |old| {
+            old.name == name && new.is_like(old) && (old.is_valid || !new.is_valid)
+        })
+    }
+
+    /// Unlike other keys, an exclusion is always in `wanted`.
+    fn claim_exclusion(&mut self, wanted: &Table, name: &str) -> bool {
+        let Some(new) = wanted.indexes.iter().find(|index| index.name == name) else {
+            return false;
+        };
+        take(&mut self.indexes, |old| old.name == name && new.is_like(old))
     }
 }
 
 impl Describe<'_> {
+    /// Adds the table's indexes and constraints to `described`, which has its columns already.
+    /// Those that the struct declares correctly come first, in its spelling.
     pub(super) fn keys(&self, described: &mut declared::Table) {
-        let table = self.table;
-        let mut indexes: Vec<_> = table.indexes.iter().filter(|index| self.is_own(index)).collect();
-        let mut keys: Vec<_> = table.foreign_keys.iter().collect();
-        let mut checks: Vec<_> =
-            table.checks.iter().filter(|check| !check.name.starts_with(LEFTOVER)).collect();
-        for column in
-            described.columns.iter().filter(|column| column_type(described, column).least.is_some())
-        {
-            checks.retain(|check| check.name != range_check(&table.name.name, clip(&column.name)));
-        }
-        if let Some((declared, wanted)) = self.stated {
-            // Keys that PostgreSQL has no use for are missing from `wanted`, and stay in the struct.
-            let names = &self.compared.key_names[&table.name];
-            for (key, name) in Key::all(declared).zip(names.iter().cloned()) {
-                match key {
-                    Key::Index(index) => {
-                        let new = wanted.indexes.iter().find(|index| index.name == name);
-                        let same = |new: &Index, old: &Index| {
-                            new.is_like(old) && new.comment == old.comment
-                        };
-                        if new.is_none_or(|new| {
-                            take(&mut indexes, |old| old.name == name && same(new, old))
-                        }) {
-                            add_index(described, index.clone());
-                        }
-                    }
-                    Key::Foreign(key) => {
-                        let new =
-                            wanted.foreign_keys.iter().find(|foreign_key| foreign_key.name == name);
-                        let same = |new: &ForeignKey, old: &ForeignKey| {
-                            new.reference == old.reference && new.is_valid <= old.is_valid
-                        };
-                        if new.is_none_or(|new| {
-                            take(&mut keys, |old| old.name == name && same(new, old))
-                        }) {
-                            described.foreign_keys.push(key.clone());
-                        }
-                    }
-                    Key::Check(check) => {
-                        let new = wanted.checks.iter().find(|check| check.name == name);
-                        let same = |new: &Check, old: &Check| {
-                            new.is_like(old) && new.is_valid <= old.is_valid
-                        };
-                        if new.is_none_or(|new| {
-                            take(&mut checks, |old| old.name == name && same(new, old))
-                        }) {
-                            described.checks.push(check.clone());
-                        }
-                    }
-                }
-            }
-            let names = names.iter().skip(Key::all(declared).count());
-            for (exclusion, name) in declared.exclusions.iter().zip(names) {
-                let new = wanted.indexes.iter().find(|index| index.name == *name);
-                if new.is_some_and(|new| {
-                    take(&mut indexes, |old| old.name == new.name && new.is_like(old))
-                }) {
-                    described.exclusions.push(exclusion.clone());
-                }
-            }
-        }
-        for index in indexes {
+        let mut remaining = self.keys_to_describe(described);
+        self.keep_declared_keys(described, &mut remaining);
+
+        for index in remaining.indexes {
             if index.role == Role::Exclusion {
                 let name = index.name.clone();
                 let definition = write::exclusion(&index.shape);
@@ -94,20 +90,82 @@ impl Describe<'_> {
                 add_index(described, self.index(index, described));
             }
         }
-        described.foreign_keys.extend(keys.into_iter().map(|key| self.foreign_key(key)));
-        if let Some((declared, _)) = self.stated.filter(|_| self.shard_column().is_some()) {
-            // On shards, a reference exists only in its form with the tenant.
-            let mut missing = declared.foreign_keys.clone();
-            missing.retain(|key| !described.foreign_keys.contains(key));
-            described
-                .foreign_keys
-                .retain(|key| !missing.iter().any(|wider| declared.is_key_with_tenant(wider, key)));
+
+        for key in remaining.foreign_keys {
+            described.foreign_keys.push(self.foreign_key(key));
         }
+        self.omit_keys_without_tenant(described);
+
         let has_fields = !described.columns.is_empty();
-        described.checks.extend(checks.into_iter().map(|check| self.check(check, has_fields)));
+        for check in remaining.checks {
+            described.checks.push(self.check(check, has_fields));
+        }
+        // The table's own checks come first, and then those of its fields in their order.
         let position =
             |name: &String| described.columns.iter().position(|column| column.name == *name);
         described.checks.sort_by_key(|check| check.column.as_ref().and_then(position));
+    }
+
+    /// Returns the existing keys, without leftovers and those that a sync creates unasked.
+    fn keys_to_describe(&self, described: &declared::Table) -> Undescribed<'_> {
+        let table = self.table;
+        let mut checks: Vec<_> =
+            table.checks.iter().filter(|check| !check.name.starts_with(LEFTOVER)).collect();
+        for column in &described.columns {
+            let implies_range_check = column_type(described, column).least.is_some();
+            if implies_range_check {
+                let name = range_check(&table.name.name, clip(&column.name));
+                checks.retain(|check| check.name != name);
+            }
+        }
+
+        Undescribed {
+            indexes: table.indexes.iter().filter(|index| self.is_own(index)).collect(),
+            foreign_keys: table.foreign_keys.iter().collect(),
+            checks,
+        }
+    }
+
+    /// Copies each key of the struct that is still right to `described`.
+    fn keep_declared_keys(&self, described: &mut declared::Table, remaining: &mut Undescribed<'_>) {
+        let Some((declared, wanted)) = self.stated else { return };
+        let names = &self.compared.key_names[&self.table.name];
+
+        for (key, name) in Key::all(declared).zip(names) {
+            match key {
+                Key::Index(index) if remaining.claim_index(wanted, name) => {
+                    add_index(described, index.clone());
+                }
+                Key::Foreign(key) if remaining.claim_foreign_key(wanted, name) => {
+                    described.foreign_keys.push(key.clone());
+                }
+                Key::Check(check) if remaining.claim_check(wanted, name) => {
+                    described.checks.push(check.clone());
+                }
+                _ => {}
+            }
+        }
+
+        let exclusion_names = names.iter().skip(Key::all(declared).count());
+        for (exclusion, name) in declared.exclusions.iter().zip(exclusion_names) {
+            if remaining.claim_exclusion(wanted, name) {
+                described.exclusions.push(exclusion.clone());
+            }
+        }
+    }
+
+    /// Removes each declared key of a sharded table whose form with the tenant doesn't exist. On
+    /// shards, a reference exists only in that form.
+    fn omit_keys_without_tenant(&self, described: &mut declared::Table) {
+        let Some((declared, _)) = self.stated else { return };
+        if self.shard_column().is_none() {
+            return;
+        }
+        let mut missing = declared.foreign_keys.clone();
+        missing.retain(|key| !described.foreign_keys.contains(key));
+        described
+            .foreign_keys
+            .retain(|key| !missing.iter().any(|wider| declared.is_key_with_tenant(wider, key)));
     }
 
     /// Returns the tenant column, if a sync appends it to the unique keys of this table.
@@ -128,10 +186,12 @@ impl Describe<'_> {
         !index.name.starts_with(LEFTOVER) && (is_stated || !is_implied)
     }
 
+    /// Whether `name` is the one that a sync gives `key` if the struct states none.
     fn is_conventional(&self, key: Key<'_>, name: &str) -> bool {
         key.conventional(&self.table.name.name, 0) == name
     }
 
+    /// Describes an index that is no exclusion. `table` is the description so far.
     fn index(&self, index: &Index, table: &declared::Table) -> declared::Index {
         let shape = &index.shape;
         let mut described = declared::Index {
@@ -141,10 +201,9 @@ impl Describe<'_> {
                 Role::Plain | Role::Exclusion => IndexKind::Plain,
             },
             parts: shape.parts.iter().map(part).collect(),
-            method: (shape.method != "btree").then(|| shape.method.clone()),
+            method: if shape.method == "btree" { None } else { Some(shape.method.clone()) },
             include: shape.include.clone(),
             condition: shape.condition.as_ref().map(|sql| sql.text.clone()),
-            options: (!shape.parameters.is_empty()).then(|| write::parameters(&shape.parameters)),
             nulls_not_distinct: shape.nulls_not_distinct,
             is_constraint: index.role == Role::UniqueConstraint
                 || shape.deferral != Deferral::Never,
@@ -152,8 +211,15 @@ impl Describe<'_> {
             comment: index.comment.clone(),
             ..declared::Index::default()
         };
+        if !shape.parameters.is_empty() {
+            described.options = Some(write::parameters(&shape.parameters));
+        }
+        // An index on expressions may be the form that a `fulltext` index has here.
         described = search::recognize(table, &described).unwrap_or(described);
-        if let Some(tenant) = self.shard_column().filter(|_| described.kind == IndexKind::Unique) {
+
+        if described.kind == IndexKind::Unique
+            && let Some(tenant) = self.shard_column()
+        {
             // The name shows whether the struct of another version has declared the tenant.
             let mut shorter = described.clone();
             shorter.parts.pop_if(|part| part.key == IndexKey::Column(tenant.clone()));
@@ -161,6 +227,7 @@ impl Describe<'_> {
                 described = shorter;
             }
         }
+
         described.is_named = !self.is_conventional(Key::Index(&described), &index.name);
         described.name = match index.role {
             _ if described.is_named => index.name.clone(),
@@ -172,7 +239,8 @@ impl Describe<'_> {
 
     fn foreign_key(&self, key: &ForeignKey) -> declared::ForeignKey {
         let reference = &key.reference;
-        let stated = |action| (action != Action::NoAction).then_some(action);
+        // `NO ACTION` is the default, and needs no attribute.
+        let stated = |action| if action == Action::NoAction { None } else { Some(action) };
         let mut described = declared::ForeignKey {
             name: key.name.clone(),
             is_named: true,
@@ -199,6 +267,8 @@ impl Describe<'_> {
         described
     }
 
+    /// Describes a check. It needs no name if a sync would choose the same one: for a check of one of
+    /// the fields that it reads, or else for one of the table.
     fn check(&self, check: &Check, has_fields: bool) -> declared::Check {
         let described = declared::Check {
             name: None,
@@ -208,20 +278,32 @@ impl Describe<'_> {
             no_inherit: check.no_inherit,
             not_enforced: !check.is_enforced,
         };
-        let is_plain = has_fields && check.is_valid && !check.no_inherit;
-        let columns = expression::columns(&described.expression).into_iter();
-        let fields = columns.filter(|name| is_plain && self.table.column(name).is_some()).map(Some);
-        let mut places =
-            fields.chain([None]).map(|column| declared::Check { column, ..described.clone() });
-        let unnamed =
-            places.find(|candidate| self.is_conventional(Key::Check(candidate), &check.name));
-        unnamed.unwrap_or(declared::Check { name: Some(check.name.clone()), ..described })
+
+        let can_be_on_field = has_fields && check.is_valid && !check.no_inherit;
+        if can_be_on_field {
+            for name in expression::columns(&described.expression) {
+                if self.table.column(&name).is_none() {
+                    continue;
+                }
+                let on_field = declared::Check { column: Some(name), ..described.clone() };
+                if self.is_conventional(Key::Check(&on_field), &check.name) {
+                    return on_field;
+                }
+            }
+        }
+
+        if self.is_conventional(Key::Check(&described), &check.name) {
+            return described;
+        }
+        declared::Check { name: Some(check.name.clone()), ..described }
     }
 }
 
-/// Removes the first item that `is` accepts. Returns whether there was one.
-fn take<T>(items: &mut Vec<&T>, is: impl Fn(&T) -> bool) -> bool {
-    items.iter().position(|item| is(item)).map(|at| items.remove(at)).is_some()
+/// Removes the first item that `accepts` holds for. Returns whether there was one.
+fn take<T>(items: &mut Vec<&T>, accepts: impl Fn(&T) -> bool) -> bool {
+    let Some(position) = items.iter().position(|item| accepts(item)) else { return false };
+    items.remove(position);
+    true
 }
 
 fn add_index(table: &mut declared::Table, index: declared::Index) {

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::diff::compare::{self, Compared};
 use super::inspect::{Catalog, Scope, list, queries};
-use super::model::{Name, Table, write};
+use super::model::{Name, Oid, Parameters, Table, write};
 use super::session::{Fault, Session};
 use crate::declared::{self, Described};
 use crate::plan::{Kept, Options};
@@ -27,6 +27,16 @@ struct Describe<'a> {
     prefix: &'a str,
 }
 
+/// An existing table, with its struct if it has one.
+#[derive(Clone, Copy)]
+struct Existing<'a> {
+    table: &'a Table,
+    /// Its struct, and what that asks for.
+    stated: Option<(&'a declared::Table, &'a Table)>,
+}
+
+/// Describes the relations of `kind` that have the prefix or a struct in `declared`.
+///
 /// Adds the parts of described tables that no struct can declare to `warnings`.
 pub(super) async fn describe(
     session: &mut Session,
@@ -36,6 +46,7 @@ pub(super) async fn describe(
     home: String,
     warnings: &mut Vec<String>,
 ) -> Result<Described, Fault> {
+    // The comparison shows which parts of each struct are still right, and can keep their spelling.
     let scope = Scope { kind, namespaces: None, ..compare::scope(declared, prefix, &home) };
     let catalog = Catalog::read(session, &scope).await?;
     let mut compared =
@@ -43,93 +54,153 @@ pub(super) async fn describe(
     compared.pairs.iter_mut().for_each(renames::rename_keys);
     let home = &*compared.home;
 
-    let paired = compared.pairs.iter().filter_map(|pair| {
-        Some((pair.old.as_ref()?, pair.declared.map(|at| (&declared[at], &pair.new))))
-    });
-    let all = paired.chain(compared.catalog.tables.iter().map(|table| (table, None)));
-    let all: BTreeMap<&Name, _> =
-        all.map(|(table, stated)| (&table.name, (table, stated))).collect();
+    let existing = existing_tables(&compared, declared);
     let mut tables = Vec::new();
-    let mut kept = Vec::new();
+    let mut omitted = Vec::new();
     let mut labels = HashMap::new();
-    for (name, (table, stated)) in &all {
-        if stated.is_none() && !name.name.starts_with(prefix) {
+    for &Existing { table, stated } in existing.values() {
+        if stated.is_none() && !table.name.name.starts_with(prefix) {
             continue;
         }
-        let parents: Vec<_> =
-            table.parents.iter().filter_map(|parent| Some(all.get(parent)?.0)).collect();
-        let problem = match stated {
-            None if !table.is_owned && name.namespace != home => Some("another role owns it"),
-            None if parents.len() < table.parents.len() => Some("its parent lacks the prefix"),
-            None if table.columns.is_empty() => Some("it has no columns"),
-            _ => None,
-        };
-        if let Some(problem) = problem {
-            kept.push(Kept { table: name.label(home), reason: format!("left out: {problem}") });
+
+        let label = table.name.label(home);
+        let parents: Vec<&Table> =
+            table.parents.iter().filter_map(|parent| Some(existing.get(parent)?.table)).collect();
+        if stated.is_none()
+            && let Some(problem) = reason_to_omit(table, &parents, home)
+        {
+            omitted.push(Kept { table: label, reason: format!("left out: {problem}") });
             continue;
         }
-        labels.insert(table.oid, name.label(home));
-        let stated = *stated;
+
+        // A view is never created, so nothing of it is left out.
+        if kind == queries::IS_TABLE {
+            labels.insert(table.oid, label);
+        }
         tables.push(Describe { table, stated, parents, compared: &compared, home, prefix }.table());
     }
-    // A view is never created, so nothing of it is left out.
-    labels.retain(|_, _| kind == queries::IS_TABLE);
-    let others = session.query(&queries::left_out(&list(labels.keys()), session.version)).await?;
-    warnings.extend(others.chunk_by(|a, b| a.text("owner") == b.text("owner")).map(|rows| {
-        let objects: Vec<_> = rows.iter().map(|row| row.text("what")).collect();
-        let table = &labels[&rows[0].number("owner")];
-        let objects = objects.join(", ");
-        format!("`{table}`: `sync` keeps {objects}, but doesn't create them in another database")
-    }));
-    Ok(Described { tables, omitted: kept, approximate: Vec::new() })
+
+    warnings.extend(warnings_of_undeclarable(session, &labels).await?);
+    Ok(Described { tables, omitted, approximate: Vec::new() })
+}
+
+/// Returns all tables that were read, by name.
+fn existing_tables<'a>(
+    compared: &'a Compared,
+    declared: &'a [declared::Table],
+) -> BTreeMap<&'a Name, Existing<'a>> {
+    let mut existing = BTreeMap::new();
+    for pair in &compared.pairs {
+        if let Some(table) = &pair.old {
+            let stated = pair.declared.map(|at| (&declared[at], &pair.new));
+            existing.insert(&table.name, Existing { table, stated });
+        }
+    }
+    for table in &compared.catalog.tables {
+        existing.insert(&table.name, Existing { table, stated: None });
+    }
+    existing
+}
+
+/// Returns the reason why a table that has no struct gets none. `parents` are those that were read.
+fn reason_to_omit(table: &Table, parents: &[&Table], home: &str) -> Option<&'static str> {
+    if !table.is_owned && table.name.namespace != home {
+        Some("another role owns it")
+    } else if parents.len() < table.parents.len() {
+        Some("its parent lacks the prefix")
+    } else if table.columns.is_empty() {
+        Some("it has no columns")
+    } else {
+        None
+    }
+}
+
+/// Returns a warning for each table in `labels` that has objects which no struct can declare, such
+/// as triggers.
+async fn warnings_of_undeclarable(
+    session: &mut Session,
+    labels: &HashMap<Oid, String>,
+) -> Result<Vec<String>, Fault> {
+    let query = queries::left_out(&list(labels.keys()), session.version);
+    let rows = session.query(&query).await?;
+
+    let mut warnings = Vec::new();
+    for of_table in rows.chunk_by(|a, b| a.text("owner") == b.text("owner")) {
+        let oid: Oid = of_table[0].number("owner");
+        let table = &labels[&oid];
+        let objects = of_table.iter().map(|row| row.text("what")).collect::<Vec<_>>().join(", ");
+        warnings.push(format!(
+            "`{table}`: `sync` keeps {objects}, but doesn't create them in another database"
+        ));
+    }
+    Ok(warnings)
+}
+
+fn sorted(parameters: &Parameters) -> Parameters {
+    let mut sorted = parameters.clone();
+    sorted.sort();
+    sorted
 }
 
 impl Describe<'_> {
     fn table(&self) -> declared::Table {
         let Self { table, home, .. } = *self;
-        let parents = || table.parents.iter().map(|parent| parent.declared(home));
         let mut described = declared::Table {
             name: table.name.name.clone(),
             namespace: table.name.declared(home).namespace,
             comment: table.comment.clone(),
             columns: self.columns(),
             partition_by: table.partition_key.as_ref().map(write::partition_key),
-            partition_of: parents()
-                .next()
-                .zip(table.bound.as_ref().map(|bound| bound.text.clone())),
-            inherits: parents().filter(|_| table.bound.is_none()).collect(),
             is_unlogged: table.is_unlogged,
-            options: (!table.parameters.is_empty()).then(|| write::parameters(&table.parameters)),
             ..declared::Table::default()
         };
-        if let Some((declared, wanted)) = self.stated {
-            described = declared::Table {
-                name: declared.name.clone(),
-                namespace: declared.namespace.clone(),
-                renamed_from: declared.renamed_from.clone(),
-                earlier_names: declared.earlier_names.clone(),
-                engine: declared.engine.clone(),
-                charset: declared.charset.clone(),
-                collation: declared.collation.clone(),
-                row_format: declared.row_format.clone(),
-                has_wide_columns: declared.has_wide_columns,
-                distributes_tenants: declared.distributes_tenants,
-                ..described
-            };
-            if wanted.partition_key == table.partition_key {
-                described.partition_by.clone_from(&declared.partition_by);
-            }
-            if (&wanted.parents, &wanted.bound) == (&table.parents, &table.bound) {
-                described.partition_of.clone_from(&declared.partition_of);
-            }
-            let [mut stated, mut existing] = [wanted, table].map(|table| table.parameters.clone());
-            [&mut stated, &mut existing].into_iter().for_each(|parameters| parameters.sort());
-            if stated == existing {
-                described.options.clone_from(&declared.options);
-            }
+        if !table.parameters.is_empty() {
+            described.options = Some(write::parameters(&table.parameters));
         }
+
+        // A table with a bound is a partition. Any other inherits from its parents.
+        let mut parents = table.parents.iter().map(|parent| parent.declared(home));
+        match &table.bound {
+            Some(bound) => {
+                described.partition_of = parents.next().map(|parent| (parent, bound.text.clone()));
+            }
+            None => described.inherits = parents.collect(),
+        }
+
+        let mut described = self.with_stated_attributes(described);
         self.keys(&mut described);
         self.omit_casts(&mut described);
+        described
+    }
+
+    /// Copies attributes from the table's struct, if it has one: those that the catalogue doesn't
+    /// hold, and those that mean the same as the described ones.
+    fn with_stated_attributes(&self, described: declared::Table) -> declared::Table {
+        let table = self.table;
+        let Some((declared, wanted)) = self.stated else { return described };
+        let mut described = declared::Table {
+            name: declared.name.clone(),
+            namespace: declared.namespace.clone(),
+            renamed_from: declared.renamed_from.clone(),
+            earlier_names: declared.earlier_names.clone(),
+            engine: declared.engine.clone(),
+            charset: declared.charset.clone(),
+            collation: declared.collation.clone(),
+            row_format: declared.row_format.clone(),
+            has_wide_columns: declared.has_wide_columns,
+            distributes_tenants: declared.distributes_tenants,
+            ..described
+        };
+
+        if wanted.partition_key == table.partition_key {
+            described.partition_by.clone_from(&declared.partition_by);
+        }
+        if wanted.parents == table.parents && wanted.bound == table.bound {
+            described.partition_of.clone_from(&declared.partition_of);
+        }
+        if sorted(&wanted.parameters) == sorted(&table.parameters) {
+            described.options.clone_from(&declared.options);
+        }
         described
     }
 }

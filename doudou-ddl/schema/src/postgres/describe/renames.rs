@@ -10,6 +10,8 @@ pub(super) fn rename_keys(Pair { new, old, .. }: &mut Pair) {
     if old.stored == old.name && old.columns.iter().all(|column| column.stored == column.name) {
         return;
     }
+
+    // The check of a field's range is named after its table and its column.
     for check in &mut old.checks {
         let mut columns = old.columns.iter();
         let ranged =
@@ -18,13 +20,15 @@ pub(super) fn rename_keys(Pair { new, old, .. }: &mut Pair) {
             check.name = range_check(&old.name.name, &column.name);
         }
     }
+
     follow(&mut old.indexes, &mut new.indexes, |index| &mut index.name, Index::is_like);
     follow(&mut old.checks, &mut new.checks, |check| &mut check.name, Check::is_like);
     let has_same_reference = |new: &ForeignKey, old: &ForeignKey| new.reference == old.reference;
     follow(&mut old.foreign_keys, &mut new.foreign_keys, |key| &mut key.name, has_same_reference);
 }
 
-/// Gives the name of each wanted key to an existing one like it. A namesake comes first.
+/// Gives the name of each wanted key to an existing one like it. Keys that have the same name already
+/// are paired first. `wanted` is mutable only because `name` serves both lists.
 fn follow<T>(
     existing: &mut [T],
     wanted: &mut [T],
@@ -33,12 +37,15 @@ fn follow<T>(
 ) {
     let mut existing: Vec<_> = existing.iter_mut().collect();
     let mut wanted: Vec<_> = wanted.iter_mut().collect();
-    for needs_name in [true, false] {
+    for needs_same_name in [true, false] {
+        // Both lists lose the keys that are paired.
         wanted.retain_mut(|new| {
-            let fits =
-                |old: &mut &mut T| is_like(new, old) && (!needs_name || name(new) == name(old));
+            let fits = |old: &mut &mut T| {
+                is_like(new, old) && (!needs_same_name || name(new) == name(old))
+            };
             let Some(at) = existing.iter_mut().position(fits) else { return true };
-            name(existing.remove(at)).clone_from(name(new));
+            let old = existing.remove(at);
+            name(old).clone_from(name(new));
             false
         });
     }

@@ -8,18 +8,21 @@ use super::rows::count_where;
 use super::zone::{Direction, Local};
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
-use crate::lexer::{self, is_at};
+use crate::lexer::{self, Token, is_at};
 use crate::postgres::model::{self, Table, Type};
 use crate::postgres::names::{identifier, string};
 use crate::postgres::types::{Spelling, rust_type};
 
+/// The conversion of a column's values from one type to another, as SQL.
 pub(super) struct Conversion {
     old: Type,
     new: Type,
     /// Whether a single value becomes an array of one. `old` is then the array type.
     wraps: bool,
-    /// The casts to the new type and back: `::text::uuid`.
-    casts: [String; 2],
+    /// The casts to the new type: `::text::uuid`.
+    cast: String,
+    /// The casts from the new type to the old one.
+    cast_back: String,
     /// The server's time zone as SQL, if it isn't UTC and only one of the types follows it.
     pub(super) zone: Option<String>,
     /// The declared time zone, if a local time becomes an instant or the reverse.
@@ -28,9 +31,11 @@ pub(super) struct Conversion {
     is_plain: bool,
     /// Whether every value stays as it is.
     pub(super) is_exact: bool,
+    /// Whether the server must write each row again.
     pub(super) rewrites: bool,
 }
 
+/// The kind of value that a type holds, or that its elements do.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Family {
     Bool,
@@ -42,6 +47,7 @@ enum Family {
     Other,
 }
 
+/// Returns the type beneath all domains, or its element if that is an array.
 fn element(ty: &Type) -> &str {
     ty.base.trim_end_matches("[]")
 }
@@ -69,44 +75,109 @@ fn family(ty: &Type) -> Family {
     }
 }
 
-/// Returns `Some` if `new` holds every value of `old`, with whether the stored bytes stay the same.
-fn widens(old: &Type, new: &Type) -> Option<bool> {
+/// Returns a numeric argument of a type, such as its length or its scale.
+fn argument(spelling: &Spelling, position: usize) -> Option<i32> {
+    spelling.arguments.get(position)?.parse().ok()
+}
+
+fn is_varying_text(spelling: &Spelling) -> bool {
+    matches!(&*spelling.name, "text" | "character varying")
+}
+
+/// Whether the length or precision of `to` is at least that of `from`. A type that states none has
+/// `default`.
+fn is_at_least_as_large(from: &Spelling, to: &Spelling, default: i32) -> bool {
+    argument(to, 0).unwrap_or(default) >= argument(from, 0).unwrap_or(default)
+}
+
+/// A change to a type that holds every value of the old one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Widening {
+    /// The stored bytes stay the same.
+    InPlace,
+    Rewrite,
+}
+
+/// Returns how `old` is widened to `new`, or `None` unless `new` surely holds all its values.
+fn widening(old: &Type, new: &Type) -> Option<Widening> {
     if new.is_domain || new.enumeration.is_some() || old.is_array() != new.is_array() {
         return None;
     }
-    let [from, to] = [old, new].map(|ty| Spelling::of(element(ty)));
-    let size = |spelling: &Spelling, at: usize| {
-        spelling.arguments.get(at).and_then(|argument| argument.parse::<i32>().ok())
-    };
-    let grows = |most| size(&to, 0).unwrap_or(most) >= size(&from, 0).unwrap_or(most);
-    let is_varying = |spelling: &Spelling| matches!(&*spelling.name, "text" | "character varying");
-    let in_place = match (rust_type(element(old)), rust_type(element(new))) {
-        _ if old.base == new.base => true,
-        _ if is_varying(&from) && is_varying(&to) && grows(i32::MAX) => true,
-        _ if old.enumeration.is_some() && is_varying(&to) && to.arguments.is_empty() => false,
-        (Rust::Int { bits: old, .. }, Rust::Int { bits: new, .. }) if new > old => false,
-        (Rust::Int { .. }, Rust::Decimal) if to.arguments.is_empty() => false,
-        (Rust::Decimal | Rust::BigDecimal, Rust::Decimal | Rust::BigDecimal)
-            if to.arguments.is_empty() || grows(i32::MAX) && size(&from, 1) == size(&to, 1) =>
-        {
-            true
-        }
-        // The session's zone is UTC, in which both types store the same number.
-        (Rust::DateTime | Rust::Instant, Rust::DateTime | Rust::Instant) if grows(6) => {
-            from.name == to.name || size(&to, 0).is_none_or(|digits| digits == 6)
-        }
-        (Rust::Time | Rust::Duration, _) if from.name == to.name && grows(6) => true,
-        _ => return None,
-    };
-    Some(in_place && (!old.is_array() || old.base == new.base))
+    if old.base == new.base {
+        return Some(Widening::InPlace);
+    }
+    let of_element = element_widening(old, new)?;
+    // The server converts an array element by element, even if their bytes stay the same.
+    Some(if old.is_array() { Widening::Rewrite } else { of_element })
 }
 
-/// Returns what a conversion in a zone makes of a value of a type.
+/// Like [`widening`], for two different types or for their elements.
+fn element_widening(old: &Type, new: &Type) -> Option<Widening> {
+    /// The digits of a fraction of a second in a type that states none.
+    const TIME_DIGITS: i32 = 6;
+    let from = Spelling::of(element(old));
+    let to = Spelling::of(element(new));
+    let is_unlimited = to.arguments.is_empty();
+    let keeps_size = is_at_least_as_large(&from, &to, i32::MAX);
+    let keeps_scale = argument(&from, 1) == argument(&to, 1);
+    let keeps_time_digits = is_at_least_as_large(&from, &to, TIME_DIGITS);
+
+    if is_varying_text(&from) && is_varying_text(&to) && keeps_size {
+        return Some(Widening::InPlace);
+    }
+    if old.enumeration.is_some() && is_varying_text(&to) && is_unlimited {
+        return Some(Widening::Rewrite);
+    }
+
+    match (rust_type(element(old)), rust_type(element(new))) {
+        (Rust::Int { bits: old_bits, .. }, Rust::Int { bits: new_bits, .. })
+            if new_bits > old_bits =>
+        {
+            Some(Widening::Rewrite)
+        }
+        (Rust::Int { .. }, Rust::Decimal) if is_unlimited => Some(Widening::Rewrite),
+        (Rust::Decimal | Rust::BigDecimal, Rust::Decimal | Rust::BigDecimal)
+            if is_unlimited || (keeps_size && keeps_scale) =>
+        {
+            Some(Widening::InPlace)
+        }
+        // The session's zone is UTC, in which both types store the same number.
+        (Rust::DateTime | Rust::Instant, Rust::DateTime | Rust::Instant) if keeps_time_digits => {
+            let has_all_digits = argument(&to, 0).is_none_or(|digits| digits == TIME_DIGITS);
+            let is_in_place = from.name == to.name || has_all_digits;
+            Some(if is_in_place { Widening::InPlace } else { Widening::Rewrite })
+        }
+        (Rust::Time | Rust::Duration, _) if from.name == to.name && keeps_time_digits => {
+            Some(Widening::InPlace)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the direction in which a time zone converts a value of the type `from`.
 fn direction(from: &Type) -> Direction {
     if is_instant(from) { Direction::ToLocalTime } else { Direction::ToInstant }
 }
 
+/// Returns SQL for the value that a clock function has in `zone`. `call` has the function's name and
+/// its brackets, if it has any.
+fn clock_in_zone(call: &[Token<'_>], zone: &str) -> String {
+    let now = match call {
+        [_name, _open, precision, _close] => format!("CURRENT_TIMESTAMP({})", precision.text),
+        _ => "now()".to_owned(),
+    };
+    let cast = if is_at(call, 0, "CURRENT_DATE") {
+        "::date"
+    } else if is_at(call, 0, "LOCALTIME") {
+        "::time"
+    } else {
+        ""
+    };
+    format!("({now} AT TIME ZONE {zone}){cast}")
+}
+
 impl Diff<'_> {
+    /// Returns the conversion from the existing column `stored` of `table` to the wanted `column`.
     pub(super) fn conversion(
         &mut self,
         table: &Table,
@@ -114,39 +185,74 @@ impl Diff<'_> {
         column: &model::Column,
     ) -> Conversion {
         let new = &column.ty;
-        // Such a field reads an instant in UTC.
-        let field = self.options.field(&table.name.name, &column.name);
-        let stays_naive = is_instant(new) && field.is_some_and(|field| field.ty == Rust::DateTime);
         let mut old = stored.ty.clone();
         let wraps = new.is_array() && !old.is_array();
         if wraps {
             old = Type { sql: old.sql + "[]", base: old.base + "[]", category: 'A', ..old };
         }
-        let stays = old.sql == new.sql
-            && !new.enumeration.as_ref().is_some_and(|name| self.replaced_enums.contains(name));
-        let crosses = is_instant(&old) != is_instant(new);
-        let has_local = is_local(&old) || is_local(new);
-        let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
+
+        // The declared zone converts between local times and instants. A field for a local time is
+        // the exception, because it reads an instant in UTC.
+        let field = self.options.field(&table.name.name, &column.name);
+        let is_read_in_utc =
+            is_instant(new) && field.is_some_and(|field| field.ty == Rust::DateTime);
+        let has_one_instant = is_instant(&old) != is_instant(new);
+        let has_local_time = is_local(&old) || is_local(new);
+        let uses_declared_zone = has_one_instant && has_local_time && !is_read_in_utc;
+        let local = if uses_declared_zone { self.declared_zone() } else { None };
+
         // Saved plans have the plain `AT TIME ZONE`, so it stays wherever it moves no row.
-        let source = identifier(&stored.stored);
-        let moved = local.as_ref().and_then(|zone| zone.is_plain_off(&source, direction(&old)));
-        let is_plain = !moved.is_some_and(|moved| {
-            self.facts.count(&count_where(table, &moved)).is_ok_and(|rows| rows > 0)
-        });
-        let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
-        let zone = (crosses && local.is_none())
-            .then(|| self.declared_zone().map(|zone| zone.sql).or_else(|| self.server_zone()))
-            .flatten();
+        let is_plain = match &local {
+            Some(zone) => !self.is_plain_off_for_rows(table, stored, zone, direction(&old)),
+            None => true,
+        };
+
+        let has_replaced_enum =
+            new.enumeration.as_ref().is_some_and(|name| self.replaced_enums.contains(name));
+        let widened = if old.sql == new.sql && !has_replaced_enum {
+            Some(Widening::InPlace)
+        } else if local.is_some() {
+            None
+        } else {
+            widening(&old, new)
+        };
+
+        // Any other conversion runs in UTC, so sessions in another zone read other times after it.
+        let zone = if has_one_instant && local.is_none() { self.readers_zone() } else { None };
+
         Conversion {
-            casts: [self.casts(&old, new), self.casts(new, &old)],
-            is_exact: widens.is_some() && zone.is_none(),
+            cast: self.casts(&old, new),
+            cast_back: self.casts(new, &old),
+            is_exact: widened.is_some() && zone.is_none(),
             zone,
             local,
             is_plain,
-            rewrites: wraps || widens != Some(true),
+            rewrites: wraps || widened != Some(Widening::InPlace),
             wraps,
             new: new.clone(),
             old,
+        }
+    }
+
+    /// Whether a count has found rows whose [plain](Local::plain) conversion differs from the exact
+    /// one.
+    fn is_plain_off_for_rows(
+        &mut self,
+        table: &Table,
+        stored: &model::Column,
+        zone: &Local,
+        direction: Direction,
+    ) -> bool {
+        let column = identifier(&stored.stored);
+        let Some(condition) = zone.is_plain_off(&column, direction) else { return false };
+        self.facts.count(&count_where(table, &condition)).is_ok_and(|rows| rows > 0)
+    }
+
+    /// Returns the declared zone as SQL, or else the server's. Returns `None` for UTC.
+    fn readers_zone(&mut self) -> Option<String> {
+        match self.declared_zone() {
+            Some(zone) => Some(zone.sql),
+            None => self.server_zone(),
         }
     }
 
@@ -158,40 +264,47 @@ impl Diff<'_> {
     pub(super) fn local_default(&self, ty: &Type, default: &str) -> Option<String> {
         const CLOCKS: &str = "NOW CURRENT_TIMESTAMP LOCALTIMESTAMP CURRENT_DATE CLOCK_TIMESTAMP \
                               STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP LOCALTIME";
-        let zone = self.declared_zone().filter(|_| is_local(ty))?.sql;
+        if !is_local(ty) {
+            return None;
+        }
+        let zone = self.declared_zone()?.sql;
         let tokens: Vec<_> = lexer::code(default, doudou_model::postgres::lex::SYNTAX).collect();
         // These expect an instant, as in `now() AT TIME ZONE 'utc'`.
         if tokens.iter().any(|token| token.is("AT TIMEZONE EPOCH")) {
             return None;
         }
+
+        // Copy the default, and replace each call of a clock. A call has the tokens `first..=last`.
         let mut local = String::new();
-        let mut end = 0;
-        for (at, clock) in tokens.iter().enumerate().filter(|(_, token)| token.is(CLOCKS)) {
+        let mut copied = 0;
+        for at in (0..tokens.len()).filter(|&at| tokens[at].is(CLOCKS)) {
+            let is_qualified = at >= 2 && tokens[at - 1].is(".");
+            let first = if is_qualified { at - 2 } else { at };
             // Another schema may have a function of the same name.
-            let first = at.checked_sub(2).filter(|_| tokens[at - 1].is(".")).unwrap_or(at);
-            if first < at && !tokens[first].is("PG_CATALOG") {
+            if is_qualified && !tokens[first].is("PG_CATALOG") {
                 continue;
             }
             let last = if is_at(&tokens, at + 1, "(") {
-                (at..tokens.len()).find(|at| tokens[*at].is(")"))?
+                (at..tokens.len()).find(|&later| tokens[later].is(")"))?
             } else {
                 at
             };
+
             // With a zone as its third argument, this function takes and returns an instant.
             if first >= 3 && tokens[first - 3].is("DATE_TRUNC") && is_at(&tokens, last + 1, ",") {
                 return Some(format!("(({default}) AT TIME ZONE {zone})::{}", ty.sql));
             }
-            let now = match last - at {
-                3 => format!("CURRENT_TIMESTAMP({})", tokens[at + 2].text),
-                _ => "now()".to_owned(),
-            };
-            let parts = [("CURRENT_DATE", "::date"), ("LOCALTIME", "::time")];
-            let part = parts.iter().find(|(name, _)| clock.is(name)).map_or("", |(_, cast)| cast);
-            local += default.get(end..tokens[first].start)?;
-            local += &format!("({now} AT TIME ZONE {zone}){part}");
-            end = tokens[last].range().end;
+
+            local += default.get(copied..tokens[first].start)?;
+            local += &clock_in_zone(&tokens[at..=last], &zone);
+            copied = tokens[last].range().end;
         }
-        (end > 0).then(|| format!("({local}{})::{}", &default[end..], ty.sql))
+
+        let has_clock = copied > 0;
+        if !has_clock {
+            return None;
+        }
+        Some(format!("({local}{})::{}", &default[copied..], ty.sql))
     }
 
     /// Returns the zone of sessions that choose none, unless it is UTC. Ours hides the server's
@@ -205,32 +318,47 @@ impl Diff<'_> {
                  ORDER BY setdatabase DESC LIMIT 1),
                 current_setting('log_timezone')) AS zone
             WHERE zone !~* '^(Etc/)?(UTC|GMT)$'";
-        Some(string(self.facts.ask(QUERY)?.as_ref().ok()?.first()?.value()))
+        let Some(Ok(rows)) = self.facts.ask(QUERY) else { return None };
+        Some(string(rows.first()?.value()))
     }
 
+    /// Returns the casts from one type to another: `::bigint`, or `::text::uuid`.
     fn casts(&mut self, from: &Type, to: &Type) -> String {
-        let through = match (rust_type(element(from)), rust_type(element(to))) {
-            _ if from.enumeration.is_some() || to.enumeration.is_some() => "text",
-            _ if from.plain == to.plain => "",
-            (Rust::Bool, _) if family(to) == Family::Number => "integer",
-            (_, Rust::Bool) if family(from) == Family::Number => "integer",
-            // The direct casts add digits to a `real`, and drop some of a `double precision`.
-            (Rust::Float | Rust::Double, Rust::Double | Rust::Decimal | Rust::BigDecimal) => "text",
-            _ => match self.facts.ask(&format!("EXPLAIN SELECT NULL::{}::{}", from.sql, to.sql)) {
-                Some(Err(_)) => "text",
-                _ => "",
-            },
+        let Some(through) = self.intermediate_type(from, to) else {
+            return format!("::{}", to.sql);
         };
         let array = if from.is_array() && to.is_array() { "[]" } else { "" };
-        if through.is_empty() {
-            format!("::{}", to.sql)
-        } else {
-            format!("::{through}{array}::{}", to.sql)
+        format!("::{through}{array}::{}", to.sql)
+    }
+
+    /// Returns the type through which a value must be cast, or `None` if the direct cast will do.
+    fn intermediate_type(&mut self, from: &Type, to: &Type) -> Option<&'static str> {
+        if from.enumeration.is_some() || to.enumeration.is_some() {
+            return Some("text");
+        }
+        if from.plain == to.plain {
+            return None;
+        }
+
+        match (rust_type(element(from)), rust_type(element(to))) {
+            // `integer` is the only number that has casts from and to `boolean`.
+            (Rust::Bool, _) if family(to) == Family::Number => Some("integer"),
+            (_, Rust::Bool) if family(from) == Family::Number => Some("integer"),
+            // The direct casts add digits to a `real`, and drop some of a `double precision`.
+            (Rust::Float | Rust::Double, Rust::Double | Rust::Decimal | Rust::BigDecimal) => {
+                Some("text")
+            }
+            // The server tells whether it has a direct cast. All types have casts through text.
+            _ => match self.facts.ask(&format!("EXPLAIN SELECT NULL::{}::{}", from.sql, to.sql)) {
+                Some(Err(_)) => Some("text"),
+                _ => None,
+            },
         }
     }
 }
 
 impl Conversion {
+    /// Returns the value of a column before the casts: as an array of one, if it [wraps](Self::wraps).
     fn source(&self, column: &str) -> String {
         if self.wraps {
             format!("(CASE WHEN {column} IS NOT NULL THEN ARRAY[{column}] END)")
@@ -247,7 +375,7 @@ impl Conversion {
             Some(zone) if self.is_plain => zone.plain(&source, direction(&self.old)),
             Some(zone) => zone.exact(&source, direction(&self.old)),
         };
-        shifted + &self.casts[0]
+        shifted + &self.cast
     }
 
     /// Returns the converted value of a column, converted back.
@@ -257,50 +385,77 @@ impl Conversion {
             None => value,
             Some(zone) => zone.exact(&value, direction(&self.new)),
         };
-        shifted + &self.casts[1]
+        shifted + &self.cast_back
     }
 
     /// Returns the value of a column as an array of labels.
     pub(super) fn labels(&self, column: &str) -> String {
         let source = self.source(column);
-        let all = if self.new.is_array() {
+        let array = if self.new.is_array() {
             format!("{source}::text[]")
         } else {
             format!("ARRAY[{source}::text]")
         };
-        format!("ARRAY(SELECT label FROM unnest({all}) AS label WHERE label IS NOT NULL)")
+        format!("ARRAY(SELECT label FROM unnest({array}) AS label WHERE label IS NOT NULL)")
     }
 
     /// Returns the old and the new value of a column, as a session in the server's zone reads them.
     pub(super) fn shown(&self, column: &str) -> [String; 2] {
-        [(column.to_owned(), &self.old), (self.value(column), &self.new)].map(|(value, ty)| {
-            match &self.zone {
-                Some(zone) if is_instant(ty) => format!("({value} AT TIME ZONE {zone})"),
-                _ => value,
-            }
-        })
+        let before = self.in_readers_zone(column.to_owned(), &self.old);
+        let after = self.in_readers_zone(self.value(column), &self.new);
+        [before, after]
+    }
+
+    fn in_readers_zone(&self, value: String, ty: &Type) -> String {
+        match &self.zone {
+            Some(zone) if is_instant(ty) => format!("({value} AT TIME ZONE {zone})"),
+            _ => value,
+        }
     }
 
     /// Returns the condition under which a value becomes one that its field can't read.
     pub(super) fn unreadable(&self, column: &str, field: Option<&Column>) -> Option<String> {
+        if let Some(field) = field
+            && let Some(condition) = self.exceeds_field(column, field)
+        {
+            return Some(condition);
+        }
+        self.becomes_special(column)
+    }
+
+    /// Returns the condition under which a converted value doesn't fit `field`, if that holds fewer
+    /// values than the new type.
+    fn exceeds_field(&self, column: &str, field: &Column) -> Option<String> {
         let value = self.value(column);
         let new = rust_type(element(&self.new));
-        match field.map(|field| (&field.ty, is_parsed_text(field) && new == Rust::Text)) {
-            Some((Rust::Uuid, true)) => {
-                return Some(format!("concat({value}) !~ '^({UUID})$' AND {value} NOTNULL"));
-            }
-            Some((_, true)) => return Some(format!("length({column}::text) > length({value})")),
-            Some((Rust::Decimal, _)) if new == Rust::BigDecimal => {
-                return Some(format!("abs({value}) >= 1e28 OR min_scale({value}) > 28"));
-            }
-            // The smallest integer has 16 bits.
-            Some((Rust::Int { bits: 8, unsigned: false }, _))
-                if family(&self.new) == Family::Number =>
-            {
-                return Some(format!("{value} NOT BETWEEN -128 AND 127"));
-            }
-            _ => {}
+
+        // A field that parses its text needs a valid UUID, or at least a text that wasn't cut.
+        if is_parsed_text(field) && new == Rust::Text {
+            return Some(if field.ty == Rust::Uuid {
+                format!("concat({value}) !~ '^({UUID})$' AND {value} NOTNULL")
+            } else {
+                format!("length({column}::text) > length({value})")
+            });
         }
+
+        match &field.ty {
+            // A `Decimal` has 28 digits, and this column may have more.
+            Rust::Decimal if new == Rust::BigDecimal => {
+                Some(format!("abs({value}) >= 1e28 OR min_scale({value}) > 28"))
+            }
+            // The server's smallest integer has 16 bits.
+            Rust::Int { bits: 8, unsigned: false } if family(&self.new) == Family::Number => {
+                Some(format!("{value} NOT BETWEEN -128 AND 127"))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the condition under which the conversion makes a value that only PostgreSQL has, such
+    /// as an infinite date. A value that was such a one before doesn't count.
+    fn becomes_special(&self, column: &str) -> Option<String> {
+        let value = self.value(column);
+        let new = rust_type(element(&self.new));
         let pattern = match new {
             Rust::Decimal | Rust::BigDecimal => "NaN|Infinity",
             Rust::Date | Rust::DateTime | Rust::Instant => "infinity",
@@ -324,20 +479,26 @@ impl Conversion {
         {
             changes += &format!(" OR {moved}");
         }
+
+        // Readers also see another time wherever their zone differs from UTC.
         let Some(zone) = &self.zone else { return changes };
         let instant = if is_instant(&self.old) { column.to_owned() } else { self.value(column) };
         format!("{changes} OR {instant} AT TIME ZONE {zone} <> {instant} AT TIME ZONE 'UTC'")
     }
 
+    /// Returns the condition under which a value changes, apart from the effects of time zones.
     fn changes_in_utc(&self, column: &str) -> String {
         use Family::{Bool, Bytes, Json, Moment, Number, Text};
         let source = self.source(column);
         let value = self.value(column);
         let back = self.restored(column);
+        // Texts are compared byte by byte, because some types have no equality and some collations
+        // take different texts for equal.
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
         let array = if self.new.is_array() { "[]" } else { "" };
         let types = [&self.old, &self.new].map(|ty| rust_type(&ty.base));
         let has_value = format!("num_nulls({column}) = 0");
+
         match (family(&self.old), family(&self.new)) {
             _ if self.old.is_array() != self.new.is_array() => has_value,
             // Converting back would restore the padding of `character(n)`.

@@ -4,6 +4,7 @@ use super::Diff;
 use crate::plan::{Cause, Change};
 use crate::postgres::model::{Column, Index, Name, Oid, Table};
 use crate::postgres::names::string;
+use crate::postgres::session::Row;
 
 /// The objects that depend on another one, with their tables. A struct can declare constraints,
 /// defaults, columns and indexes.
@@ -67,6 +68,25 @@ impl Needed<'_> {
     }
 }
 
+/// A row of [`DEPENDENTS`].
+struct Dependent {
+    description: String,
+    /// The table or the view that the object belongs to.
+    owner: Oid,
+    /// Whether a struct can declare such an object.
+    is_declarable: bool,
+}
+
+impl Dependent {
+    fn of(row: &Row) -> Self {
+        Self {
+            description: row.text("what").to_owned(),
+            owner: row.number("owner"),
+            is_declarable: row.flag("is_declarable"),
+        }
+    }
+}
+
 impl Diff<'_> {
     /// Returns a refused copy of `change` if objects that the plan leaves alone depend on `needed`.
     pub(super) fn refusal_by_dependents(
@@ -75,26 +95,47 @@ impl Diff<'_> {
         needed: Needed<'_>,
     ) -> Option<Change> {
         let query = format!("{DEPENDENTS} AND ({}) ORDER BY 1", needed.condition());
-        let compared = self.compared;
-        let paired = || compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
-        // The children of a table follow its changes.
-        let is_child =
-            |table: &&Table| table.parents.iter().any(|parent| self.positions.contains_key(parent));
-        let children = || compared.catalog.tables.iter().filter(is_child);
-        let replaced_views: Vec<Oid> = (compared.catalog.views.iter())
+        let Some(Ok(rows)) = self.facts.ask(&query) else { return None };
+        let dependents: Vec<Dependent> = rows.iter().map(Dependent::of).collect();
+
+        // An object is no obstacle if the plan adapts it, or if it goes with its table or view.
+        let replaced_views = self.replaced_view_oids();
+        let mut obstacles = Vec::new();
+        for Dependent { description, owner, is_declarable } in dependents {
+            let is_adapted = is_declarable && self.is_planned_table(owner);
+            let is_dropped = self.compared.dropped.iter().any(|table| table.oid == owner);
+            if !is_adapted && !is_dropped && !replaced_views.contains(&owner) {
+                obstacles.push(description);
+            }
+        }
+
+        if obstacles.is_empty() {
+            return None;
+        }
+        let count = obstacles.len();
+        Some(change.clone().forbidden(Cause::Dependents(obstacles), count))
+    }
+
+    /// Whether an existing table is wanted, or is the child of a wanted one and follows its changes.
+    fn is_planned_table(&self, oid: Oid) -> bool {
+        let mut paired = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
+        if paired.any(|table| table.oid == oid) {
+            return true;
+        }
+        self.compared.catalog.tables.iter().any(|table| {
+            table.oid == oid
+                && table.parents.iter().any(|parent| self.positions.contains_key(parent))
+        })
+    }
+
+    /// Returns the existing views that the options list as replaced.
+    fn replaced_view_oids(&self) -> Vec<Oid> {
+        let catalog = &self.compared.catalog;
+        catalog
+            .views
+            .iter()
             .filter(|view| self.options.replaced_views.contains(&self.key(view)))
-            .filter_map(|view| compared.catalog.relations.get(view).copied())
-            .collect();
-        let rows = self.facts.ask(&query)?.as_ref().ok()?.iter().filter(|row| {
-            let owner: Oid = row.number("owner");
-            let is_owner = |table: &Table| table.oid == owner;
-            let is_planned = row.flag("is_declarable") && paired().chain(children()).any(is_owner);
-            !is_planned
-                && !replaced_views.contains(&owner)
-                && !compared.dropped.iter().any(is_owner)
-        });
-        let names: Vec<_> = rows.map(|row| row.text("what").to_owned()).collect();
-        (!names.is_empty())
-            .then(|| change.clone().forbidden(Cause::Dependents(names.clone()), names.len()))
+            .filter_map(|view| catalog.relations.get(view).copied())
+            .collect()
     }
 }

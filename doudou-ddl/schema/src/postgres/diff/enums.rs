@@ -4,22 +4,32 @@ use super::Diff;
 use super::dependents::Needed;
 use super::step::{Slot, Step};
 use crate::Program;
-use crate::declared::Type;
+use crate::declared::{Column, Type};
 use crate::plan::{Change, Edit, Object};
 use crate::postgres::model::Name;
 use crate::postgres::names::{LEFTOVER, identifier, string};
 
-/// Whether `all` has the labels of `some`, in the same order.
-fn includes(all: &[String], some: &[String]) -> bool {
-    let mut all = all.iter();
-    some.iter().all(|label| all.any(|other| other == label))
+/// Whether `longer` has all labels of `shorter`, in the same order.
+fn includes(longer: &[String], shorter: &[String]) -> bool {
+    // Each search continues after the previous match.
+    let mut remaining = longer.iter();
+    shorter.iter().all(|label| remaining.any(|other| other == label))
 }
 
 pub(super) fn label_list(labels: &[String]) -> String {
     labels.iter().map(|label| string(label)).collect::<Vec<_>>().join(", ")
 }
 
+/// Whether a field has the enum type `name`, or is a list of it. `home` is the connection's
+/// namespace.
+fn has_enum(field: &Column, name: &Name, home: &str) -> bool {
+    let ty = if let Type::List(element) = &field.ty { element } else { &field.ty };
+    let Type::Enum { name: declared, .. } = ty else { return false };
+    Name::of(declared, home) == *name
+}
+
 impl<'a> Diff<'a> {
+    /// Creates the missing enum types, and gives the existing ones their wanted labels.
     pub(super) fn plan_enums(&mut self) {
         for (name, labels) in &self.compared.enums {
             let stored = self.compared.catalog.enums.get(name);
@@ -46,26 +56,35 @@ impl<'a> Diff<'a> {
     fn rename_labels(&mut self, name: &'a Name, stored: &[String]) -> Vec<String> {
         let mut labels = stored.to_vec();
         let field = self.options.fields.values().find(|field| {
-            let ty = if let Type::List(element) = &field.ty { element } else { &field.ty };
-            let Type::Enum { name: own, .. } = ty else { return false };
-            !field.renamed_labels.is_empty() && Name::of(own, &self.compared.home) == *name
+            !field.renamed_labels.is_empty() && has_enum(field, name, &self.compared.home)
         });
-        for (old, new) in field.iter().flat_map(|field| field.pending_labels(stored)) {
+        let Some(field) = field else { return labels };
+
+        for (old, new) in field.pending_labels(stored) {
+            // A type can't have a label twice.
             if labels.contains(new) {
                 continue;
             }
-            labels.iter_mut().filter(|label| *label == old).for_each(|label| label.clone_from(new));
+            for label in &mut labels {
+                if *label == *old {
+                    label.clone_from(new);
+                }
+            }
+
             let sql = format!("ALTER TYPE {name} RENAME VALUE {} TO {}", string(old), string(new));
-            let renamed = Change::new(
-                Object::Type(&self.label(name)),
-                Edit::Relabel { from: old.clone(), to: new.clone() },
-            );
+            let renamed =
+                self.type_change(name, Edit::Relabel { from: old.clone(), to: new.clone() });
             self.add_on_type(name, Step::new(Slot::Labels, sql, [renamed]));
             self.unsettled_enums.insert(name);
         }
         labels
     }
 
+    fn type_change(&self, name: &Name, edit: Edit) -> Change {
+        Change::new(Object::Type(&self.label(name)), edit)
+    }
+
+    /// Adds a step on an enum type, which locks no table.
     fn add_on_type(&mut self, name: &Name, mut step: Step) {
         // A plan is read table by table, so the type is listed with the first one that uses it.
         let mut tables = self.compared.pairs.iter().map(|pair| &pair.new);
@@ -78,60 +97,75 @@ impl<'a> Diff<'a> {
 
     fn create_enum(&mut self, name: &Name, labels: &[String]) {
         let sql = format!("CREATE TYPE {name} AS ENUM ({})", label_list(labels));
-        let added = Change::new(Object::Type(&self.label(name)), Edit::Add(label_list(labels)));
+        let added = self.type_change(name, Edit::Add(label_list(labels)));
         self.add_on_type(name, Step::new(Slot::Types, sql, [added]));
     }
 
+    /// Adds each of `labels` that `old` lacks: before the next existing label, or else at the end.
     fn add_labels(&mut self, name: &Name, labels: &[String], old: &[String]) {
-        for (at, label) in labels.iter().enumerate().filter(|(_, label)| !old.contains(label)) {
-            let next = labels[at..].iter().find(|label| old.contains(label));
-            let place = next.map(|next| format!(" BEFORE {}", string(next))).unwrap_or_default();
+        for (at, label) in labels.iter().enumerate() {
+            if old.contains(label) {
+                continue;
+            }
+
+            let place = match labels[at..].iter().find(|later| old.contains(later)) {
+                Some(next) => format!(" BEFORE {}", string(next)),
+                None => String::new(),
+            };
             let sql = format!("ALTER TYPE {name} ADD VALUE {}{place}", string(label));
-            let added = Change::new(
-                Object::Type(&self.label(name)),
-                Edit::set(format!("new label {}", string(label))),
-            );
+            let added = self.type_change(name, Edit::set(format!("new label {}", string(label))));
             self.add_on_type(name, Step::new(Slot::Labels, sql, [added]));
         }
     }
 
-    /// Labels can't be removed or moved, so all columns are converted to a new type.
+    /// Replaces an enum with a new type of the same name, because labels can't be removed or moved.
+    /// The plan for each table converts its columns.
     fn replace_enum(&mut self, name: &'a Name, labels: &[String], old: &[String]) {
         let spare = name.beside(&format!("{LEFTOVER}type_{}", self.replaced_enums.len()));
         self.replaced_enums.insert(name);
-        let edit = Edit::replace(label_list(old), label_list(labels));
-        let replaced = Change::new(Object::Type(&self.label(name)), edit);
+
+        // The old type frees its name, and stays until its columns are converted.
+        let replaced = self.type_change(name, Edit::replace(label_list(old), label_list(labels)));
         let replaced =
             self.refusal_by_dependents(&replaced, Needed::Enum(name)).unwrap_or(replaced);
         let sql = format!("ALTER TYPE {name} RENAME TO {}", identifier(&spare.name));
         self.add_on_type(name, Step::new(Slot::Types, sql, [replaced]));
+
         self.create_enum(name, labels);
-        let dropped =
-            Change::new(Object::Type(&self.label(name)), Edit::Drop("the previous version".into()));
+
+        let dropped = self.type_change(name, Edit::Drop("the previous version".into()));
         self.add_on_type(name, Step::new(Slot::DropTypes, format!("DROP TYPE {spare}"), [dropped]));
     }
 
-    /// Moves new labels into the main transaction, unless one of its statements may use them.
+    /// Moves new labels into the main transaction, unless one of its statements may use them. The
+    /// server accepts a new label only after its commit.
     pub(super) fn join_unused_labels(&mut self) {
-        let uses = |step: &Step, name: &Name, labels: &[String]| {
-            let sql = &step.statement.sql;
-            let old = self.compared.catalog.enums.get(name);
-            let mut added =
-                labels.iter().filter(|label| old.is_some_and(|old| !old.contains(label)));
-            added.any(|label| {
-                sql.contains(&label.replace('\'', "''")) || sql.contains(&name.to_string())
-            })
-        };
-        let mut others = self.steps.iter().filter(|step| step.slot != Slot::Labels);
-        let enums = || {
-            self.compared
-                .enums
-                .iter()
-                .filter(|enumeration| !self.replaced_enums.contains(enumeration.0))
-        };
-        if !others.any(|step| enums().any(|(name, labels)| uses(step, name, labels))) {
-            let labels = self.steps.iter_mut().filter(|step| step.slot == Slot::Labels);
-            labels.for_each(|step| step.slot = Slot::Types);
+        let mut other_steps = self.steps.iter().filter(|step| step.slot != Slot::Labels);
+        if other_steps.any(|step| self.may_use_new_label(&step.statement.sql)) {
+            return;
         }
+        for step in &mut self.steps {
+            if step.slot == Slot::Labels {
+                step.slot = Slot::Types;
+            }
+        }
+    }
+
+    /// Whether SQL contains a label that an existing type gains, or the name of such a type.
+    fn may_use_new_label(&self, sql: &str) -> bool {
+        for (name, labels) in &self.compared.enums {
+            // The labels of a new or replaced type can be used at once.
+            let Some(stored) = self.compared.catalog.enums.get(name) else { continue };
+            if self.replaced_enums.contains(name) {
+                continue;
+            }
+
+            for label in labels.iter().filter(|label| !stored.contains(label)) {
+                if sql.contains(&label.replace('\'', "''")) || sql.contains(&name.to_string()) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 }

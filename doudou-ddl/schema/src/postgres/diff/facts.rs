@@ -43,18 +43,22 @@ impl Facts {
 
     /// Returns the second column of an answered count, if it has one.
     pub(super) fn example(&self, query: &str) -> Option<String> {
-        self.answers.get(query)?.as_ref().ok()?.first()?.texts().into_iter().nth(1)?
+        let rows = self.answers.get(query)?.as_ref().ok()?;
+        let columns = rows.first()?.texts();
+        columns.into_iter().nth(1)?
     }
 
     /// Asks the open questions. Returns whether there were any.
     pub(super) async fn learn(&mut self, session: &mut Session) -> Result<bool, Fault> {
         let questions = take(&mut self.questions);
         let counts = take(&mut self.counts);
-        let queries: Vec<_> =
-            (if questions.is_empty() { counts } else { questions }).into_iter().collect();
+        // Counts that must wait are discarded. The next attempt notes those that it still needs.
+        let due = if questions.is_empty() { counts } else { questions };
+        let queries: Vec<String> = due.into_iter().collect();
+        let had_queries = !queries.is_empty();
+
         let answers = session.try_all(&queries).await?;
-        let any = !queries.is_empty();
         self.answers.extend(queries.into_iter().zip(answers));
-        Ok(any)
+        Ok(had_queries)
     }
 }

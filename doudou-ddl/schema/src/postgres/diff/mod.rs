@@ -288,6 +288,17 @@ impl<'a> Diff<'a> {
     }
 }
 
+/// Returns the existing keys that [`pair_keys`] has given to no wanted one.
+fn unpaired_keys<'k, T>(old: &'k [T], sources: &[Option<usize>]) -> Vec<&'k T> {
+    let mut unpaired = Vec::new();
+    for (position, key) in old.iter().enumerate() {
+        if !sources.contains(&Some(position)) {
+            unpaired.push(key);
+        }
+    }
+    unpaired
+}
+
 /// Tells whether a wanted key (the first argument) can be made from an existing one.
 type Rule<'a, T> = &'a dyn Fn(&T, &T) -> bool;
 

@@ -14,7 +14,7 @@ use crate::plan::{Change, Conflict, Edit, Object, Work};
 use crate::postgres::citus::{sql, views};
 use crate::postgres::inspect::list;
 use crate::postgres::lex::SYNTAX;
-use crate::postgres::model::{Name, Part, PartKey, Placement, Role, Shape, Table};
+use crate::postgres::model::{Name, PartKey, Placement, Role, Shape, Table};
 use crate::postgres::names::string;
 use crate::postgres::session::Row;
 
@@ -39,12 +39,14 @@ fn tenant_type(table: &Table) -> Option<&str> {
     Some(&table.column(column)?.ty.plain)
 }
 
+/// Whether a default calls a function or reads the clock.
+fn is_computed(sql: &str) -> bool {
+    let mut words = lexer::code(sql, SYNTAX).map(|token| token.text.to_ascii_lowercase());
+    words.any(|word| ["(", "current_", "localtime"].iter().any(|start| word.starts_with(start)))
+}
+
 /// Fails if each node would compute its own values for a new column of a table on the workers.
 fn check_new_columns(new: &Table, old: &Table) -> Result<(), String> {
-    let is_computed = |sql: &str| {
-        let mut words = lexer::code(sql, SYNTAX).map(|token| token.text.to_ascii_lowercase());
-        words.any(|word| ["(", "current_", "localtime"].iter().any(|start| word.starts_with(start)))
-    };
     let has_copies = new.placement == Some(Placement::Reference);
     for column in new.columns.iter().filter(|column| old.column(&column.name).is_none()) {
         let name = &column.name;
@@ -66,53 +68,72 @@ fn check_new_columns(new: &Table, old: &Table) -> Result<(), String> {
 /// Fails if an exclusion constraint of a sharded table compares the rows of different tenants.
 fn check_exclusions(table: &Table) -> Result<(), String> {
     let Some(Placement::Sharded(tenant)) = &table.placement else { return Ok(()) };
-    let equates = |part: &Part| {
-        part.key == PartKey::Column(tenant.clone()) && part.operator.as_deref() == Some("=")
-    };
-    let spanning = table
-        .indexes
-        .iter()
-        .filter(|index| index.role == Role::Exclusion && !index.shape.parts.iter().any(equates));
-    match &*spanning.map(|index| &*index.name).collect::<Vec<_>>().join("`, `") {
-        "" => Ok(()),
-        names => Err(format!(
-            "Citus enforces an exclusion constraint only within a tenant; add `{tenant} WITH =` to `{names}`"
-        )),
+    let tenant_key = PartKey::Column(tenant.clone());
+
+    let mut across_tenants = Vec::new();
+    for index in table.indexes.iter().filter(|index| index.role == Role::Exclusion) {
+        let parts = &index.shape.parts;
+        if !parts.iter().any(|part| part.key == tenant_key && part.operator.as_deref() == Some("="))
+        {
+            across_tenants.push(index.name.as_str());
+        }
     }
+
+    let names = across_tenants.join("`, `");
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "Citus enforces an exclusion constraint only within a tenant; add `{tenant} WITH =` to `{names}`"
+    ))
+}
+
+/// Whether two tenants can't have the same key in an index of the existing `table`, so that
+/// uniqueness within each tenant is enough.
+fn separates_tenants(table: &Table, shape: &Shape, tenant: &str) -> bool {
+    // A generated id, and a reference within the tenant, occur in only one tenant anyway.
+    let has_generated_id =
+        table.columns.iter().any(|column| column.counter.is_some() && shape.uses(&column.name));
+    let has_reference = table.foreign_keys.iter().any(|key| {
+        matches!(key.reference.columns.as_slice(), [first, id] if first == tenant && shape.uses(id))
+    });
+    shape.uses(tenant) || has_generated_id || has_reference
 }
 
 impl<'a> Diff<'a> {
+    /// Gives each wanted table its placement, or reports a conflict. If the plan manages the cluster,
+    /// it also adds doudou's own tables to the metadata.
     pub(super) fn place_tables(&mut self) {
         let compared = self.compared;
-        let cluster = &compared.catalog.cluster;
         for at in 0..compared.pairs.len() {
-            let result = match &self.wanted_table(at).placement {
-                Some(wanted) => self.check_parents(at).and_then(|()| self.place(at, wanted)),
+            let table = self.wanted_table(at);
+            let result = match &table.placement {
+                Some(wanted) => self.place(at, wanted),
                 None => self.check_unmanaged(at),
             };
-            let table = &self.wanted_table(at).name;
-            self.conflicts.extend(
-                result
-                    .err()
-                    .map(|message| Conflict { table: table.label(&compared.home), message }),
-            );
+            if let Err(message) = result {
+                self.conflicts.push(Conflict { table: table.name.label(&compared.home), message });
+            }
         }
+
+        let cluster = &compared.catalog.cluster;
         if !cluster.is_managed {
             return;
         }
         if !self.moved.is_empty() {
-            self.check_views();
+            self.warn_of_views();
         }
         for name in cluster.unregistered(&compared.home, &self.options.prefix) {
-            let added =
-                Change::new(Object::Placement, Edit::Add("in the metadata of Citus".into()));
-            let oid = self.existing_oid(name).unwrap_or_default();
-            let table = Table { oid, name: name.clone(), ..Table::default() };
-            self.add_on(
-                &table,
-                Step { rank: -1, ..Step::new(Slot::Place, sql::register(name), [added]) },
-            );
+            self.register_own_table(name);
         }
+    }
+
+    /// Adds one of doudou's own tables to the metadata, before the other tables are placed.
+    fn register_own_table(&mut self, name: &Name) {
+        let added = Change::new(Object::Placement, Edit::Add("in the metadata of Citus".into()));
+        let step = Step { rank: -1, ..Step::new(Slot::Place, sql::register(name), [added]) };
+        let oid = self.existing_oid(name).unwrap_or_default();
+        self.add_on(&Table { oid, name: name.clone(), ..Table::default() }, step);
     }
 
     /// Returns the placement of an existing table, with its column's name after the renames.
@@ -126,7 +147,8 @@ impl<'a> Diff<'a> {
         placement
     }
 
-    /// Returns the first table that is already sharded by a tenant of the same type as `table`.
+    /// Returns the table with whose shards those of `table` must be colocated: the first that is
+    /// already sharded by a tenant of the same type.
     fn anchor(&self, table: &Table) -> Option<&'a Table> {
         let ty = tenant_type(table)?;
         let mut alike =
@@ -136,65 +158,83 @@ impl<'a> Diff<'a> {
         })
     }
 
+    /// Distributes a new table, or moves an ordinary one. Fails if the table has another placement
+    /// already, or if Citus can't hold it.
     fn place(&mut self, at: usize, wanted: &Placement) -> Result<(), String> {
         let (new, old) = self.pair(at);
+        self.check_parents(at)?;
         check_exclusions(new)?;
-        let name = literal(&new.name);
-        let sql = match wanted {
-            Placement::Sharded(column) => format!(
-                "SELECT create_distributed_table({name}, {}, colocate_with => {})",
-                string(column),
-                self.anchor(new).map_or(string("default"), |anchor| literal(&anchor.name))
-            ),
-            _ => format!("SELECT create_reference_table({name})"),
-        };
+
         let Some(old) = old else {
-            self.add(
-                at,
-                Step::new(
-                    Slot::Place,
-                    sql,
-                    [Change::new(Object::Placement, Edit::Add(describe(wanted)))],
-                ),
-            );
+            let sql = self.distribution(new, wanted);
+            let added = Change::new(Object::Placement, Edit::Add(describe(wanted)));
+            self.add(at, Step::new(Slot::Place, sql, [added]));
             return Ok(());
         };
         match self.placement(old) {
-            Placement::Plain => self.check_move(old, wanted)?,
+            Placement::Plain => self.move_to_workers(at, old, wanted),
             // An operator has chosen to keep a shared table on the coordinator.
-            Placement::Local if *wanted == Placement::Reference => return Ok(()),
+            Placement::Local if *wanted == Placement::Reference => Ok(()),
             found if found == *wanted => {
                 check_new_columns(new, old)?;
-                return self.check_colocation(new, old);
+                self.check_colocation(new, old)
             }
-            found => {
-                return Err(format!(
-                    "it is {}, and a sync can't make it {}; keep its tenant column as it is, or copy the rows to a new table",
-                    describe(&found),
-                    describe(wanted)
-                ));
-            }
+            found => Err(format!(
+                "it is {}, and a sync can't make it {}; keep its tenant column as it is, or copy the rows to a new table",
+                describe(&found),
+                describe(wanted)
+            )),
         }
+    }
+
+    /// Returns the statement that gives a table its placement.
+    fn distribution(&self, table: &Table, wanted: &Placement) -> String {
+        let name = literal(&table.name);
+        let Placement::Sharded(column) = wanted else {
+            return format!("SELECT create_reference_table({name})");
+        };
+        let anchor = match self.anchor(table) {
+            Some(anchor) => literal(&anchor.name),
+            None => string("default"),
+        };
+        let column = string(column);
+        format!("SELECT create_distributed_table({name}, {column}, colocate_with => {anchor})")
+    }
+
+    /// Moves the rows of the ordinary table `old` to the workers, or fails if they may not move now.
+    fn move_to_workers(
+        &mut self,
+        at: usize,
+        old: &Table,
+        wanted: &Placement,
+    ) -> Result<(), String> {
+        self.check_move(old, wanted)?;
         self.moved.insert(at);
-        self.check_rules(old, wanted);
+        if let Placement::Sharded(tenant) = wanted {
+            self.warn_of_unique_keys(old, tenant);
+        }
+        self.warn_of_checks_and_rules(old);
+
+        let new = self.wanted_table(at);
+        let name = literal(&new.name);
+        let sql = self.distribution(new, wanted);
         // The coordinator's copy of the rows would go stale, and fail later constraints.
         let sql = format!(
             "{PARALLEL};\n{sql};\nSELECT truncate_local_data_after_distributing_table({name})"
         );
-        let reason = format!("{}; moving its rows needs a maintenance window", describe(wanted));
-        self.add(
-            at,
-            Step::new(Slot::Place, sql, [Change::new(Object::Placement, Edit::set(reason))])
-                .work(Work::Rewrite),
-        );
+        let summary = format!("{}; moving its rows needs a maintenance window", describe(wanted));
+        let moved = Change::new(Object::Placement, Edit::set(summary));
+        self.add(at, Step::new(Slot::Place, sql, [moved]).work(Work::Rewrite));
         Ok(())
     }
 
+    /// Fails if a sharded table is in another colocation group than its [anchor](Self::anchor).
     fn check_colocation(&self, new: &Table, old: &Table) -> Result<(), String> {
-        let group = |table: &Table| self.compared.catalog.cluster.groups.get(&table.stored);
-        let Some(anchor) = self.anchor(new).filter(|anchor| group(anchor) != group(old)) else {
+        let Some(anchor) = self.anchor(new) else { return Ok(()) };
+        let groups = &self.compared.catalog.cluster.groups;
+        if groups.get(&anchor.stored) == groups.get(&old.stored) {
             return Ok(());
-        };
+        }
         Err(format!(
             "its shards aren't colocated with those of `{}`; run \
              `SELECT update_distributed_table_colocation({}, {})`, or else `alter_distributed_table`",
@@ -220,6 +260,8 @@ impl<'a> Diff<'a> {
                  `{Program} sync --ignore-versions`"
             ));
         }
+
+        // Find the objects that can't move with the table. The plan restores only its own tables' keys.
         let paired = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
         let planned = list(paired.chain(&self.compared.dropped).map(|table| table.oid));
         // Citus would copy a restrictive policy as a permissive one.
@@ -241,32 +283,25 @@ impl<'a> Diff<'a> {
         }
     }
 
-    /// Warns of the constraints and rules of a moved table that hold less, or may fail, on the workers.
-    fn check_rules(&mut self, old: &Table, wanted: &Placement) {
-        let label = self.label(&old.name);
-        if let Placement::Sharded(tenant) = wanted {
-            // A generated id, and a reference within the tenant, occur in only one tenant anyway.
-            let is_apart = |shape: &Shape| {
-                let mut references =
-                    old.foreign_keys.iter().filter_map(|key| key.reference.columns.split_first());
-                shape.uses(tenant)
-                    || old
-                        .columns
-                        .iter()
-                        .any(|column| column.counter.is_some() && shape.uses(&column.name))
-                    || references.any(|(first, rest)| {
-                        first == tenant && matches!(rest, [id] if shape.uses(id))
-                    })
-            };
-            let keys = old
-                .indexes
-                .iter()
-                .filter(|index| index.role.is_unique() && !is_apart(&index.shape));
-            let names = keys.map(|index| &*index.name).collect::<Vec<_>>().join("`, `");
-            self.warnings.extend((!names.is_empty()).then(|| {
-                format!("{label}: Citus can enforce `{names}` only within each `{tenant}`")
-            }));
+    /// Warns of the unique keys of a moved table that will hold only within each tenant.
+    fn warn_of_unique_keys(&mut self, old: &Table, tenant: &str) {
+        let weakened: Vec<&str> = old
+            .indexes
+            .iter()
+            .filter(|index| index.role.is_unique() && !separates_tenants(old, &index.shape, tenant))
+            .map(|index| index.name.as_str())
+            .collect();
+        let names = weakened.join("`, `");
+        if !names.is_empty() {
+            let label = self.label(&old.name);
+            self.warnings
+                .push(format!("{label}: Citus can enforce `{names}` only within each `{tenant}`"));
         }
+    }
+
+    /// Warns of the checks and rules of a moved table that may fail on the workers.
+    fn warn_of_checks_and_rules(&mut self, old: &Table) {
+        let label = self.label(&old.name);
         // A function on a shard can't read the shards of other tables.
         let query = format!(
             "SELECT 'the check `' || conname || '`, which calls `' || proname || '`,' FROM pg_constraint k
@@ -276,7 +311,8 @@ impl<'a> Diff<'a> {
              UNION SELECT 'the rule `' || rulename || '`' FROM pg_rewrite WHERE ev_class = {0} ORDER BY 1",
             old.oid
         );
-        for row in self.facts.ask(&query).into_iter().flatten().flatten() {
+        let Some(Ok(rows)) = self.facts.ask(&query) else { return };
+        for row in rows {
             self.warnings.push(format!(
                 "{label}: {} may fail on the workers of Citus; move its work to your code",
                 row.value()
@@ -285,70 +321,90 @@ impl<'a> Diff<'a> {
     }
 
     /// Warns of each view that may stop working when its tables have moved.
-    fn check_views(&mut self) {
+    fn warn_of_views(&mut self) {
         let compared = self.compared;
-        let tenants: BTreeMap<_, _> = compared
-            .pairs
-            .iter()
-            .filter_map(|pair| {
-                let Some(Placement::Sharded(column)) = &pair.new.placement else { return None };
-                Some((&pair.old.as_ref()?.stored, &**column))
-            })
-            .collect();
-        let moved = (0..compared.pairs.len()).filter(|at| self.moved.contains(at));
-        let query =
-            views::reading(&list(moved.filter_map(|at| Some(self.existing_table(at)?.oid))));
-        let rows = self.facts.ask(&query).into_iter().flatten().flatten();
-        let writable = rows.clone().filter(|row| row.flag("is_writable"));
+        let mut tenants: BTreeMap<&Name, &str> = BTreeMap::new();
+        let mut moved_oids = Vec::new();
+        for (at, pair) in compared.pairs.iter().enumerate() {
+            let Some(old) = &pair.old else { continue };
+            if let Some(Placement::Sharded(column)) = &pair.new.placement {
+                tenants.insert(&old.stored, column.as_str());
+            }
+            if self.moved.contains(&at) {
+                moved_oids.push(old.oid);
+            }
+        }
+        let query = views::reading(&list(moved_oids));
+        let Some(Ok(rows)) = self.facts.ask(&query) else { return };
+
+        let writable = rows.iter().filter(|row| row.flag("is_writable"));
         let names = writable.map(|row| row.text("name")).collect::<Vec<_>>().join("`, `");
         if !names.is_empty() {
             self.warnings.push(format!("on Citus, these views become read-only: `{names}`"));
         }
-        for [name, sql] in rows
-            .map(|row| ["name", "sql"].map(|column| row.text(column).to_owned()))
-            .collect::<Vec<_>>()
-        {
-            let obstacle = match self.facts.ask(&format!("EXPLAIN (VERBOSE, FORMAT JSON) {sql}")) {
-                Some(Ok(rows)) => {
-                    rows.first().and_then(|plan| views::obstacle(&sql, plan.value(), &tenants))
-                }
-                Some(Err(fault)) => Some(format!("it can't be checked: {}", fault.message)),
-                None => None,
-            };
-            self.warnings.extend(obstacle.map(|reason| {
-                format!("on Citus, the view `{name}` may fail or need all workers: {reason}")
-            }));
+
+        // The texts are copied, because `rows` borrows the facts that are asked again below.
+        let definitions: Vec<(String, String)> = rows
+            .iter()
+            .map(|row| (row.text("name").to_owned(), row.text("sql").to_owned()))
+            .collect();
+        for (name, sql) in definitions {
+            if let Some(reason) = self.view_obstacle(&sql, &tenants) {
+                self.warnings.push(format!(
+                    "on Citus, the view `{name}` may fail or need all workers: {reason}"
+                ));
+            }
+        }
+    }
+
+    /// Describes why the query of a view may fail on shards. `tenants` has the tenant column of each
+    /// sharded table.
+    fn view_obstacle(&mut self, sql: &str, tenants: &BTreeMap<&Name, &str>) -> Option<String> {
+        match self.facts.ask(&format!("EXPLAIN (VERBOSE, FORMAT JSON) {sql}"))? {
+            Ok(rows) => views::obstacle(sql, rows.first()?.value(), tenants),
+            Err(fault) => Some(format!("it can't be checked: {}", fault.message)),
         }
     }
 
     /// Fails if a table on the workers would refer to one that stays on the coordinator, or whose
     /// shards are elsewhere.
     fn check_parents(&self, at: usize) -> Result<(), String> {
-        let cluster = &self.compared.catalog.cluster;
-        let stays = |name: &&Name| match cluster.tables.get(*name) {
-            Some(Placement::Plain) => !self.positions.contains_key(*name),
-            found => found == Some(&Placement::Local),
-        };
         let new = self.wanted_table(at);
+
+        // Shards are colocated only if their tenant columns have the same type.
         for key in &new.foreign_keys {
-            let theirs = self
-                .positions
-                .get(&key.reference.parent)
-                .and_then(|parent| tenant_type(self.wanted_table(*parent)));
-            if tenant_type(new).zip(theirs).is_some_and(|(own, theirs)| own != theirs) {
+            if let Some(own_type) = tenant_type(new)
+                && let Some(&parent) = self.positions.get(&key.reference.parent)
+                && let Some(parent_type) = tenant_type(self.wanted_table(parent))
+                && own_type != parent_type
+            {
                 return Err(format!(
                     "Citus can't keep the foreign key `{}`; give both tenant columns the same type",
                     key.name
                 ));
             }
         }
-        let parent = new.foreign_keys.iter().map(|key| &key.reference.parent).find(stays);
-        parent.filter(|_| !stays(&&new.name)).map_or(Ok(()), |parent| {
-            Err(format!(
+
+        if self.stays_on_coordinator(&new.name) {
+            return Ok(());
+        }
+        let mut parents = new.foreign_keys.iter().map(|key| &key.reference.parent);
+        match parents.find(|parent| self.stays_on_coordinator(parent)) {
+            Some(parent) => Err(format!(
                 "it refers to a table of the coordinator; run `SELECT create_reference_table({})`",
                 literal(parent)
-            ))
-        })
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether a table is on the coordinator, and the plan doesn't move it.
+    fn stays_on_coordinator(&self, name: &Name) -> bool {
+        match self.compared.catalog.cluster.tables.get(name) {
+            Some(Placement::Plain) => !self.positions.contains_key(name),
+            Some(Placement::Local) => true,
+            _ => false,
+        }
     }
 
     /// Fails if a sharded table would lose the tenant in its primary key, which Citus would reject

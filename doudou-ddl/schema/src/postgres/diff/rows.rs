@@ -8,10 +8,11 @@ use std::collections::BTreeSet;
 use super::Diff;
 use crate::plan::{AtStake, Cause, Change, Refusal, Risk, wording};
 use crate::postgres::expression;
-use crate::postgres::model::{Check, Index, Name, Reference, Table, write};
+use crate::postgres::model::{Check, Column, Index, Name, Reference, Table, write};
 use crate::postgres::names::identifier;
 
 const FAILING: &str = "rows that fail the check";
+const DUPLICATES: &str = "rows with a duplicate value";
 const ORPHANS: &str = "rows that refer to no row";
 
 /// Returns a query for the number of rows of an existing table that meet a condition.
@@ -19,7 +20,19 @@ pub(super) fn count_where(table: &Table, condition: &str) -> String {
     format!("SELECT count(*) FROM {} WHERE {condition}", table.stored)
 }
 
+/// Whether SQL may compare values by their order, not only for equality.
+fn may_compare_order(sql: &str) -> bool {
+    let sql = sql.replace("<>", "").to_lowercase();
+    ["<", ">", "between", "least", "greatest"].iter().any(|operator| sql.contains(operator))
+}
+
+/// Returns a text that mentions the columns, for [`Diff::future_rows`] to find them in.
+fn mention_all(columns: &[String]) -> String {
+    columns.iter().map(|name| identifier(name) + ", ").collect()
+}
+
 impl Diff<'_> {
+    /// Whether an existing table has a row. It is assumed to while the server hasn't answered.
     pub(super) fn has_rows(&mut self, table: &Table) -> bool {
         match self.facts.ask(&format!("SELECT FROM {} LIMIT 1", table.stored)) {
             Some(Ok(rows)) => !rows.is_empty(),
@@ -30,12 +43,16 @@ impl Diff<'_> {
     /// Whether keys are built and validated after the first transaction, without blocking.
     pub(super) fn is_online(&mut self, at: usize) -> bool {
         let (new, Some(old)) = self.pair(at) else { return false };
-        let parent = self.parents(at).next().filter(|_| new.bound.is_some());
-        !self.states[at].is_locked
-            && match parent {
-                Some(parent) => self.is_online(parent),
-                None => self.has_rows(old),
-            }
+        if self.states[at].is_locked {
+            return false;
+        }
+
+        // A partition follows its parent, whose indexes are made of those of the partitions.
+        let parent = self.parents(at).next();
+        match parent {
+            Some(parent) if new.bound.is_some() => self.is_online(parent),
+            _ => self.has_rows(old),
+        }
     }
 
     /// Counts rows. A value that makes the query fail counts as one row.
@@ -93,20 +110,22 @@ impl Diff<'_> {
         query: Option<String>,
         what: impl Into<Cause>,
     ) -> Change {
-        let stake = query.map(|query| self.count_rows(&self.wanted_table(at).name, query, what));
-        match stake.filter(|stake| stake.rows.is_some()) {
-            Some(stake) => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change },
-            None => change,
+        let Some(query) = query else { return change };
+        let stake = self.count_rows(&self.wanted_table(at).name, query, what);
+        if stake.rows.is_none() {
+            return change;
         }
+        Change { risk: Risk::MayFail, at_stake: Some(stake), ..change }
     }
 
-    /// Like [`with_violations`](Self::with_violations), for a rule on these columns. A rule that
-    /// can't be counted joins the first transaction, so that its failure leaves nothing changed.
-    fn broken(
+    /// Like [`with_violations`](Self::with_violations), for a rule on `columns`. A rule that can't
+    /// be counted joins the first transaction, so that its failure leaves nothing changed.
+    fn with_rule_violations(
         &mut self,
         at: usize,
         change: Change,
-        (query, columns): (Option<String>, &[String]),
+        query: Option<String>,
+        columns: &[String],
         what: &str,
     ) -> Change {
         let (new, Some(old)) = self.pair(at) else { return change };
@@ -116,29 +135,31 @@ impl Diff<'_> {
                 || !matches!(self.facts.ask(&format!("EXPLAIN {query}")), Some(Err(_)))
         });
         self.states[at].is_locked |= query.is_none();
-        let added = columns
+
+        // The rows can't be corrected in a column that doesn't exist yet, so the cause names it.
+        let added_column = columns
             .iter()
             .find(|column| new.column(column).is_some() && old.column(column).is_none());
-        let what = added.map_or(what.into(), |column| Cause::after_adding(what, column));
-        self.with_violations(at, change, query, what)
+        let cause = match added_column {
+            Some(column) => Cause::after_adding(what, column),
+            None => Cause::from(what),
+        };
+        self.with_violations(at, change, query, cause)
     }
 
     /// Adds the rows that fail a check to its change.
     pub(super) fn with_failing(&mut self, at: usize, change: Change, check: &Check) -> Change {
         let columns = expression::columns(&check.condition.text);
-        self.broken(at, change, (self.failing_check(at, check), &columns), FAILING)
+        let query = self.count_failing(at, check);
+        self.with_rule_violations(at, change, query, &columns, FAILING)
     }
 
     /// Adds the duplicates of a unique index to its change.
     pub(super) fn with_duplicates(&mut self, at: usize, change: Change, index: &Index) -> Change {
-        let keys = index.shape.parts.iter().map(|part| write::key(&part.key));
-        let columns = expression::columns(&keys.collect::<Vec<_>>().join(", "));
-        self.broken(
-            at,
-            change,
-            (self.duplicates(at, index), &columns),
-            "rows with a duplicate value",
-        )
+        let keys: Vec<_> = index.shape.parts.iter().map(|part| write::key(&part.key)).collect();
+        let columns = expression::columns(&keys.join(", "));
+        let query = self.count_duplicates(at, index);
+        self.with_rule_violations(at, change, query, &columns, DUPLICATES)
     }
 
     /// Adds the rows without a parent to the change of a foreign key.
@@ -148,66 +169,76 @@ impl Diff<'_> {
         change: Change,
         reference: &Reference,
     ) -> Change {
-        self.broken(at, change, (self.orphans(at, reference), &reference.columns), ORPHANS)
+        let query = self.count_orphans(at, reference);
+        self.with_rule_violations(at, change, query, &reference.columns, ORPHANS)
     }
 
     /// Returns a subquery with the future values of the columns that `sql` uses. Returns `None` if
     /// the table is new or a value is unknown.
-    fn future(&self, at: usize, sql: &str, with_children: bool) -> Option<String> {
-        let (new, old) = self.pair(at);
-        let mut values = Vec::new();
-        let old = old?;
+    fn future_rows(&self, at: usize, sql: &str, with_children: bool) -> Option<String> {
+        let (new, Some(old)) = self.pair(at) else { return None };
         let names: BTreeSet<_> = expression::columns(sql).into_iter().collect();
+
+        let mut values = Vec::new();
         for column in names.iter().filter_map(|name| new.column(name)) {
-            let mut value = match self.states[at].values.get(&column.name) {
-                Some(value) => {
-                    format!("({}){}", value.as_ref()?, write::collate(column.collation.as_ref()))
-                }
-                None => identifier(&old.column(&column.name)?.stored),
-            };
+            let mut value = self.future_value(at, old, column)?;
             // The labels of a future type can be compared as text, but not ordered.
-            if column
-                .ty
-                .enumeration
-                .as_ref()
-                .is_some_and(|name| self.unsettled_enums.contains(name))
+            if let Some(enum_name) = &column.ty.enumeration
+                && self.unsettled_enums.contains(enum_name)
             {
-                let sql = sql.replace("<>", "").to_lowercase();
-                if ["<", ">", "between", "least", "greatest"]
-                    .iter()
-                    .any(|operator| sql.contains(operator))
-                {
+                if may_compare_order(sql) {
                     return None;
                 }
-                let text = if column.ty.is_array() { "::text[]" } else { "::text" };
-                value = value.replace(&format!("::{}", column.ty.sql), text) + text;
+                let as_text = if column.ty.is_array() { "::text[]" } else { "::text" };
+                value = value.replace(&format!("::{}", column.ty.sql), as_text) + as_text;
             }
             values.push(format!("{value} AS {}", identifier(&column.name)));
         }
+
+        // A partitioned table has no rows but those of its partitions.
         let only = if with_children || old.partition_key.is_some() { "" } else { "ONLY " };
         Some(format!("(SELECT {} FROM {only}{})", values.join(", "), old.stored))
     }
 
-    fn failing_check(&self, at: usize, check: &Check) -> Option<String> {
-        let rows = self.future(at, &check.condition.text, !check.no_inherit)?;
+    /// Returns SQL that computes the value of a wanted column from a row of the existing table `old`,
+    /// or `None` if it can't be known in advance.
+    fn future_value(&self, at: usize, old: &Table, column: &Column) -> Option<String> {
+        let Some(changed_value) = self.states[at].values.get(&column.name) else {
+            return Some(identifier(&old.column(&column.name)?.stored));
+        };
+        let collation = write::collate(column.collation.as_ref());
+        Some(format!("({}){collation}", changed_value.as_ref()?))
+    }
+
+    /// Returns a query for the number of rows that would fail a check.
+    fn count_failing(&self, at: usize, check: &Check) -> Option<String> {
+        let rows = self.future_rows(at, &check.condition.text, !check.no_inherit)?;
         let alias = identifier(&self.wanted_table(at).name.name);
         Some(format!("SELECT count(*) FROM {rows} AS {alias} WHERE NOT ({})", check.condition))
     }
 
-    fn duplicates(&self, at: usize, index: &Index) -> Option<String> {
+    /// Returns a query for the number of rows that would share their key in a unique index.
+    fn count_duplicates(&self, at: usize, index: &Index) -> Option<String> {
         let shape = &index.shape;
-        let keys = shape
+        let keys: Vec<String> = shape
             .parts
             .iter()
-            .map(|part| write::key(&part.key) + &write::collate(part.collation.as_ref()));
-        let keys: Vec<_> = keys.collect();
-        let filled = keys.iter().filter(|_| !shape.nulls_not_distinct);
-        let conditions = (shape.condition.iter().map(|condition| format!("({condition})")))
-            .chain(filled.map(|key| format!("{key} IS NOT NULL")));
-        let condition = conditions.reduce(|all, one| format!("{all} AND {one}"));
+            .map(|part| write::key(&part.key) + &write::collate(part.collation.as_ref()))
+            .collect();
+
+        // Only the rows in the index count. A key with a `NULL` usually equals no other.
+        let mut conditions = Vec::new();
+        if let Some(condition) = &shape.condition {
+            conditions.push(format!("({condition})"));
+        }
+        if !shape.nulls_not_distinct {
+            conditions.extend(keys.iter().map(|key| format!("{key} IS NOT NULL")));
+        }
+        let condition =
+            if conditions.is_empty() { "true".to_owned() } else { conditions.join(" AND ") };
+
         let keys = keys.join(", ");
-        let condition = condition.unwrap_or("true".into());
-        let rows = self.future(at, &format!("{keys}, {condition}"), false)?;
+        let rows = self.future_rows(at, &format!("{keys}, {condition}"), false)?;
         let alias = identifier(&self.wanted_table(at).name.name);
         Some(format!(
             "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {rows} AS {alias} \
@@ -215,24 +246,31 @@ impl Diff<'_> {
         ))
     }
 
-    fn orphans(&self, at: usize, reference: &Reference) -> Option<String> {
-        let quoted =
-            |names: &[String]| names.iter().map(|name| identifier(name) + ", ").collect::<String>();
-        let rows = self.future(at, &quoted(&reference.columns), false)?;
-        let own: Vec<_> =
+    /// Returns a query for the number of rows whose foreign key would refer to no row.
+    fn count_orphans(&self, at: usize, reference: &Reference) -> Option<String> {
+        let rows = self.future_rows(at, &mention_all(&reference.columns), false)?;
+        let child_columns: Vec<_> =
             reference.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
-        let least = if reference.match_full { 1 } else { own.len() };
-        let list = own.join(", ");
+
+        // A row needs a parent if all columns of the key have a value, or with `MATCH FULL` if any has.
+        let least = if reference.match_full { 1 } else { child_columns.len() };
+        let list = child_columns.join(", ");
         let query =
             format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
+
         let parents = match self.positions.get(&reference.parent) {
+            // A new table is empty, so each of those rows is an orphan.
             Some(parent) if self.existing_table(*parent).is_none() => return Some(query),
-            Some(parent) => self.future(*parent, &quoted(&reference.references), false)?,
+            Some(parent) => {
+                self.future_rows(*parent, &mention_all(&reference.references), false)?
+            }
             None => reference.parent.to_string(),
         };
-        let pairs = reference.references.iter().zip(&own);
-        let equal = pairs.map(|(name, own)| format!("parent.{} = {own}", identifier(name)));
-        let equal = equal.collect::<Vec<_>>().join(" AND ");
+        let mut equalities = Vec::new();
+        for (name, child_column) in reference.references.iter().zip(&child_columns) {
+            equalities.push(format!("parent.{} = {child_column}", identifier(name)));
+        }
+        let equal = equalities.join(" AND ");
         Some(format!("{query} AND NOT EXISTS (SELECT FROM {parents} AS parent WHERE {equal})"))
     }
 }

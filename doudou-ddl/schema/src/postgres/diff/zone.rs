@@ -31,8 +31,9 @@ pub(super) enum Direction {
 impl Local {
     /// Takes a value of `TimeZone`.
     pub(super) fn new(setting: &str) -> Self {
-        let linked = ABBREVIATED.iter().find(|link| link.0.eq_ignore_ascii_case(setting));
-        Self { sql: operand(linked.map_or(setting, |link| link.1)), declared: operand(setting) }
+        let link = ABBREVIATED.iter().find(|(name, _)| name.eq_ignore_ascii_case(setting));
+        let zone = link.map_or(setting, |(_, linked_zone)| *linked_zone);
+        Self { sql: operand(zone), declared: operand(setting) }
     }
 
     /// Converts a value as the ORM does.
@@ -55,23 +56,24 @@ impl Local {
     pub(super) fn is_plain_off(&self, value: &str, direction: Direction) -> Option<String> {
         let plain = self.plain(value, direction);
         let exact = self.exact(value, direction);
-        (plain != exact).then(|| format!("{plain} <> {exact}"))
+        if plain == exact { None } else { Some(format!("{plain} <> {exact}")) }
     }
 
     fn local_time(&self, instant: &str) -> String {
         format!("({instant} AT TIME ZONE {})", self.sql)
     }
 
+    /// Returns the instant of a local time. In a repeated hour, that is the later one.
     fn last_pass(&self, local: &str) -> String {
         format!("({local}::timestamp AT TIME ZONE {})", self.sql)
     }
 
-    /// Takes the offset of the day before, if that gives the same local time.
+    /// Returns the instant of a local time. In a repeated hour, that is the earlier one.
+    ///
+    /// It applies the offset of the day before, if that gives the same local time.
     fn first_pass(&self, local: &str) -> String {
-        let earlier = format!(
-            "({} + INTERVAL '24 hours')",
-            self.last_pass(&format!("({local}::timestamp - INTERVAL '1 day')"))
-        );
+        let day_before = self.last_pass(&format!("({local}::timestamp - INTERVAL '1 day')"));
+        let earlier = format!("({day_before} + INTERVAL '24 hours')");
         format!(
             "(CASE WHEN {} = {local}::timestamp THEN {earlier} ELSE {} END)",
             self.local_time(&earlier),
@@ -80,6 +82,7 @@ impl Local {
     }
 }
 
+/// Returns a zone's name, or its offset in hours, as an operand of `AT TIME ZONE`.
 fn operand(zone: &str) -> String {
     match zone.parse::<f64>() {
         // As an operand, a number would count westward.

@@ -62,8 +62,10 @@ pub(super) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
 }
 
 impl Catalog {
+    /// Reads the tables in `scope`, the other names in their namespaces, and all enum types.
     pub(super) async fn read(session: &mut Session, scope: &Scope<'_>) -> Result<Self, Fault> {
         let mut catalog = Self { cluster: Cluster::read(session).await?, ..Self::default() };
+
         let namespaces = match &scope.namespaces {
             Some(names) => format!("nspname IN {} OR relispartition", list(names)),
             None => "true".to_owned(),
@@ -76,25 +78,32 @@ impl Catalog {
         );
         catalog.tables =
             session.query(&queries::tables(&condition)).await?.iter().map(table).collect();
+
         for row in session.query(&queries::relations(&namespaces)).await? {
             catalog.relations.insert(name(&row), row.number("owner"));
-            catalog.views.extend(row.flag("is_view").then(|| name(&row)));
+            if row.flag("is_view") {
+                catalog.views.insert(name(&row));
+            }
         }
-        let all = session.query("SELECT nspname FROM pg_namespace").await?;
-        catalog.namespaces = all.iter().map(|row| row.value().to_owned()).collect();
+
+        let rows = session.query("SELECT nspname FROM pg_namespace").await?;
+        catalog.namespaces = rows.iter().map(|row| row.value().to_owned()).collect();
+
         for row in session.query(queries::ENUMS).await? {
             let name = Name::new(row.text("nspname"), row.text("typname"));
-            catalog
-                .enums
-                .entry(name)
-                .or_default()
-                .extend(row.optional("enumlabel").map(Into::into));
+            // An enum without labels has one row, with `NULL`.
+            let labels = catalog.enums.entry(name).or_default();
+            if let Some(label) = row.optional("enumlabel") {
+                labels.push(label.to_owned());
+            }
         }
+
         read_parts(session, &mut catalog.tables).await?;
         Ok(catalog)
     }
 }
 
+/// Reads the parents, columns, indexes and constraints of the tables.
 async fn read_parts(session: &mut Session, tables: &mut [Table]) -> Result<(), Fault> {
     let oids = list(tables.iter().map(|table| table.oid));
     let version = session.version;
@@ -104,6 +113,8 @@ async fn read_parts(session: &mut Session, tables: &mut [Table]) -> Result<(), F
     for row in session.query(&queries::parents(&oids)).await? {
         tables[owner(&row)].parents.push(name(&row));
     }
+
+    // A column is made of three results: its own row, its type, and the sequences that it owns.
     let columns = session.query(&queries::columns(&oids)).await?;
     let used: BTreeSet<Oid> = columns.iter().map(|row| row.number("atttypid")).collect();
     let types = session.query(&queries::types(&list(used))).await?;
@@ -118,11 +129,13 @@ async fn read_parts(session: &mut Session, tables: &mut [Table]) -> Result<(), F
         let owned = sequences.remove(&(at, row.number("attnum"))).unwrap_or_default();
         tables[at].columns.push(column(&row, ty, &owned));
     }
+
     let classes = session.query(queries::OPERATOR_CLASSES).await?;
     let classes = classes.iter().map(|row| (row.text("oid"), row.text("opcname"))).collect();
     for row in session.query(&queries::indexes(&oids, version)).await? {
         tables[owner(&row)].indexes.extend(index(&row, &classes));
     }
+
     for row in session.query(&queries::constraints(&oids, version)).await? {
         match row.text("contype") {
             "c" => tables[owner(&row)].checks.push(check(&row)),
@@ -137,6 +150,7 @@ fn name(row: &Row) -> Name {
 }
 
 fn table(row: &Row) -> Table {
+    // A table that was never analysed has no estimate, which the server reports as -1 or 0.
     let rows = u64::try_from(row.number::<i64>("tuples")).ok().filter(|rows| *rows > 0);
     Table {
         oid: row.number("oid"),
@@ -169,33 +183,43 @@ pub(super) fn ty(row: &Row) -> Type {
     }
 }
 
+/// Returns the counter of a column if `sequence`, which the column owns, gives it its values.
+fn counter(column: &Row, sequence: &Row) -> Option<Counter> {
+    let kind = match (column.text("attidentity"), sequence.flag("is_identity")) {
+        ("a", true) => Auto::Always,
+        ("d", true) => Auto::ByDefault,
+        // A column is serial if its default is just the next value of its own sequence.
+        _ if sequence.text("call") == column.text("expression") => Auto::Serial,
+        _ => return None,
+    };
+    let sequence = Sequence {
+        name: Some(name(sequence)),
+        bits: Sequence::bits_of(sequence.text("seqtypid"))?,
+        start: Some(sequence.number("seqstart")),
+        increment: sequence.number("seqincrement"),
+        min: sequence.number("seqmin"),
+        max: sequence.number("seqmax"),
+        cache: sequence.number("seqcache"),
+        cycles: sequence.flag("seqcycle"),
+    };
+    Some(Counter { kind, sequence })
+}
+
+/// Reads a row of [`queries::columns`]. `sequences` are those that the column owns.
 fn column(row: &Row, ty: Type, sequences: &[Row]) -> Column {
+    let counter = sequences.iter().find_map(|sequence| counter(row, sequence));
+
+    // The catalogue has one place for a default and for the expression of a generated column.
     let expression = row.optional("expression").map(|sql| Sql::new(read::without_brackets(sql)));
-    let counter = sequences.iter().find_map(|sequence| {
-        let kind = match (row.text("attidentity"), sequence.flag("is_identity")) {
-            ("a", true) => Auto::Always,
-            ("d", true) => Auto::ByDefault,
-            _ if sequence.text("call") == row.text("expression") => Auto::Serial,
-            _ => return None,
-        };
-        let sequence = Sequence {
-            name: Some(name(sequence)),
-            bits: Sequence::bits_of(sequence.text("seqtypid"))?,
-            start: Some(sequence.number("seqstart")),
-            increment: sequence.number("seqincrement"),
-            min: sequence.number("seqmin"),
-            max: sequence.number("seqmax"),
-            cache: sequence.number("seqcache"),
-            cycles: sequence.flag("seqcycle"),
-        };
-        Some(Counter { kind, sequence })
-    });
     let (default, generated) = match row.text("attgenerated") {
-        "" => (expression.filter(|_| counter.is_none()), None),
+        // The default of a serial column is a part of its counter.
+        "" if counter.is_some() => (None, None),
+        "" => (expression, None),
         kind => {
             (None, expression.map(|expression| Generated { expression, is_stored: kind == "s" }))
         }
     };
+
     Column {
         name: row.text("attname").to_owned(),
         stored: row.text("attname").to_owned(),
@@ -223,6 +247,7 @@ fn deferral(row: &Row) -> Deferral {
 fn index(row: &Row, default_classes: &HashMap<&str, &str>) -> Option<Index> {
     let mut shape = read::definition(row.text("definition"))?;
     shape.deferral = deferral(row);
+    // The definition omits default operator classes, which a struct may state.
     for (part, class) in shape.parts.iter_mut().zip(row.text("indclass").split(' ')) {
         part.used_ops = default_classes.get(class).map(|name| (*name).to_owned());
     }

@@ -113,34 +113,38 @@ pub(super) fn indexes(tables: &str, version: u32) -> String {
 
 pub(super) const OPERATOR_CLASSES: &str = "SELECT oid, opcname FROM pg_opclass WHERE opcdefault";
 
-pub(super) fn constraints(tables: &str, version: u32) -> String {
-    let names = |table: &str, numbers: &str| {
-        format!(
-            "(SELECT string_agg(quote_ident(attname), ' ' ORDER BY array_position({numbers}, attnum))
+/// Returns a subquery for the quoted names of a table's columns, in the order of the array `numbers`.
+fn column_names(table: &str, numbers: &str) -> String {
+    format!(
+        "(SELECT string_agg(quote_ident(attname), ' ' ORDER BY array_position({numbers}, attnum))
               FROM pg_attribute WHERE attrelid = {table} AND attnum = ANY ({numbers}))"
-        )
+    )
+}
+
+/// Returns the checks and foreign keys that aren't inherited.
+pub(super) fn constraints(tables: &str, version: u32) -> String {
+    let columns = column_names("conrelid", "conkey");
+    let references = column_names("confrelid", "confkey");
+
+    // Older servers lack these columns of the catalogue.
+    let is_enforced = if version >= 18 { "conenforced" } else { "true" };
+    let sets = if version >= 15 {
+        let names = column_names("conrelid", "confdelsetcols");
+        format!("CASE WHEN confdelsetcols IS NOT NULL THEN {names} END")
+    } else {
+        "NULL".to_owned()
     };
+
     format!(
         "SELECT conrelid AS owner, k.oid, conname, contype, convalidated, connoinherit, conindid,
            condeferrable, condeferred, confupdtype, confdeltype, confmatchtype, nspname, relname,
-           pg_get_expr(conbin, conrelid) AS condition, {} AS is_enforced,
-           CASE contype WHEN 'f' THEN {} END AS columns,
-           CASE contype WHEN 'f' THEN {} END AS references, {} AS sets
+           pg_get_expr(conbin, conrelid) AS condition, {is_enforced} AS is_enforced,
+           CASE contype WHEN 'f' THEN {columns} END AS columns,
+           CASE contype WHEN 'f' THEN {references} END AS references, {sets} AS sets
          FROM pg_constraint k LEFT JOIN pg_class c ON c.oid = confrelid
          LEFT JOIN pg_namespace n ON n.oid = relnamespace
          WHERE conrelid IN {tables} AND contype IN ('c', 'f') AND conparentid = 0
            AND coninhcount = 0 AND NOT {} ORDER BY conname",
-        if version >= 18 { "conenforced" } else { "true" },
-        names("conrelid", "conkey"),
-        names("confrelid", "confkey"),
-        if version >= 15 {
-            format!(
-                "CASE WHEN confdelsetcols IS NOT NULL THEN {} END",
-                names("conrelid", "confdelsetcols")
-            )
-        } else {
-            "NULL".to_owned()
-        },
         is_temporal(version),
     )
 }

@@ -104,11 +104,15 @@ pub(crate) struct Part {
 
 impl Part {
     pub(crate) fn new(key: PartKey) -> Self {
-        let collation = None;
-        let ops = None;
-        let used_ops = None;
-        let operator = None;
-        Self { key, collation, ops, used_ops, descending: false, nulls_first: false, operator }
+        Self {
+            key,
+            collation: None,
+            ops: None,
+            used_ops: None,
+            descending: false,
+            nulls_first: false,
+            operator: None,
+        }
     }
 }
 

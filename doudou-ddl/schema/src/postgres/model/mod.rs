@@ -35,8 +35,9 @@ impl Name {
         Self::new(declared.namespace.as_deref().unwrap_or(home), &declared.name)
     }
 
+    /// Returns the name as a struct states it: without the namespace if that is `home`.
     pub(crate) fn declared(&self, home: &str) -> declared::TableName {
-        let namespace = (self.namespace != home).then(|| self.namespace.clone());
+        let namespace = if self.namespace == home { None } else { Some(self.namespace.clone()) };
         declared::TableName { namespace, name: self.name.clone() }
     }
 
@@ -77,7 +78,7 @@ impl Sql {
 
 impl PartialEq for Sql {
     fn eq(&self, other: &Self) -> bool {
-        self.text == other.text || self.meaning.is_some() && self.meaning == other.meaning
+        self.text == other.text || (self.meaning.is_some() && self.meaning == other.meaning)
     }
 }
 
@@ -89,10 +90,15 @@ impl fmt::Display for Sql {
 
 /// Whether two defaults give the same value. The server stores some `NULL` defaults, but not all.
 pub(crate) fn is_same_default(old: Option<&Sql>, new: Option<&Sql>) -> bool {
-    let is_null = |sql: &Sql| {
-        read::cast(&sql.text).map_or(sql.text.clone(), |cast| cast.0).eq_ignore_ascii_case("null")
-    };
-    old == new || old.is_none_or(is_null) && new.is_some_and(is_null)
+    old == new || (old.is_none_or(is_null) && new.is_some_and(is_null))
+}
+
+/// Whether SQL is `NULL`, with or without a cast.
+fn is_null(sql: &Sql) -> bool {
+    match read::cast(&sql.text) {
+        Some((value, _)) => value.eq_ignore_ascii_case("null"),
+        None => sql.text.eq_ignore_ascii_case("null"),
+    }
 }
 
 /// Storage parameters, with their values as text.

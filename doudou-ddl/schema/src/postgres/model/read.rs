@@ -24,6 +24,7 @@ pub(crate) fn definition(sql: &str) -> Option<Shape> {
     })
 }
 
+/// Reads an index or a partition key from its method on. The method may be left out for `btree`.
 fn shape_at(mut cursor: Cursor<'_>) -> Option<Shape> {
     let method = if cursor.is_at(&Token::Symbol('(')) {
         "btree".to_owned()
@@ -60,38 +61,64 @@ pub(crate) fn index_part(sql: &str) -> Part {
 }
 
 fn part(mut cursor: Cursor<'_>) -> Part {
-    let mut whole = cursor;
+    let mut part = Part::new(part_key(&mut cursor));
+    if cursor.eat(&["collate"]) {
+        part.collation = collation_at(cursor.path());
+    }
+
+    // No keyword introduces the operator class, so it is whatever precedes the next option.
+    let ops =
+        cursor.until(|token| ["asc", "desc", "nulls", "with"].iter().any(|end| token.is_word(end)));
+    if !ops.rest.is_empty() {
+        part.ops = Some(operator_class(ops.text()));
+    }
+
+    part.descending = !cursor.eat(&["asc"]) && cursor.eat(&["desc"]);
+    part.nulls_first = if cursor.eat(&["nulls", "first"]) {
+        true
+    } else if cursor.eat(&["nulls", "last"]) {
+        false
+    } else {
+        part.descending
+    };
+
+    if cursor.eat(&["with"]) {
+        // The server prints `!=` as `<>`.
+        part.operator = Some(cursor.text().replace("!=", "<>"));
+    }
+    part
+}
+
+/// Takes the key of a part: an expression in brackets, a call of a function, or a column.
+fn part_key(cursor: &mut Cursor<'_>) -> PartKey {
+    let mut start = *cursor;
     if cursor.group().is_none() {
         cursor.path();
         cursor.group();
     }
-    let key = whole.take(whole.rest.len() - cursor.rest.len()).without_brackets();
-    let mut part = Part::new(match key.rest {
-        [only] if only.token.is_word("true") || only.token.is_word("false") => {
-            PartKey::Expression(Sql::new(key.text()))
-        }
-        [only] if let Some(name) = only.token.name() => PartKey::Column(clip(&name).to_owned()),
-        _ => PartKey::Expression(Sql::new(key.text())),
-    });
-    if cursor.eat(&["collate"]) {
-        part.collation = collation_at(cursor.path());
+    let length = start.rest.len() - cursor.rest.len();
+    let key = start.take(length).without_brackets();
+
+    if let [only] = key.rest
+        && !only.token.is_word("true")
+        && !only.token.is_word("false")
+        && let Some(name) = only.token.name()
+    {
+        return PartKey::Column(clip(&name).to_owned());
     }
-    let ops =
-        cursor.until(|token| ["asc", "desc", "nulls", "with"].iter().any(|end| token.is_word(end)));
-    part.ops = (!ops.rest.is_empty()).then(|| operator_class(ops.text()));
-    part.descending = !cursor.eat(&["asc"]) && cursor.eat(&["desc"]);
-    part.nulls_first =
-        cursor.eat(&["nulls", "first"]) || !cursor.eat(&["nulls", "last"]) && part.descending;
-    part.operator = cursor.eat(&["with"]).then(|| cursor.text().replace("!=", "<>"));
-    part
+    PartKey::Expression(Sql::new(key.text()))
 }
 
 /// Reads an operator class. Its meaning is its name and its parameters, without the namespace.
 pub(crate) fn operator_class(sql: &str) -> Sql {
     let meaning = read(sql, |mut cursor| {
-        let name = cursor.path().names().pop().unwrap_or_default();
-        let all = cursor.group().map(|group| parameters(group.text())).unwrap_or_default();
-        all.iter().fold(name, |text, (name, value)| format!("{text} {name}={value}"))
+        let mut meaning = cursor.path().names().pop().unwrap_or_default();
+        if let Some(group) = cursor.group() {
+            for (name, value) in parameters(group.text()) {
+                meaning += &format!(" {name}={value}");
+            }
+        }
+        meaning
     });
     Sql { text: sql.to_owned(), meaning: Some(meaning) }
 }
@@ -112,17 +139,19 @@ fn collation_at(cursor: Cursor<'_>) -> Option<String> {
 
 /// Reads `name = value, …`. A name alone is set to `true`.
 pub(crate) fn parameters(sql: &str) -> Parameters {
-    let parameter = |mut item: Cursor<'_>| {
-        let name = item.until(|token| *token == Token::Symbol('=')).names().join(".");
-        item.take(1);
-        let value = match item.rest {
-            [] => "true".to_owned(),
-            [Spanned { token: Token::Text(text) | Token::Name(text), .. }] => text.clone(),
-            _ => item.text().to_ascii_lowercase(),
-        };
-        (name, value)
-    };
     read(sql, |cursor| cursor.items().map(parameter).collect())
+}
+
+/// Reads the name and the value of one parameter. Only a quoted value keeps its case.
+fn parameter(mut item: Cursor<'_>) -> (String, String) {
+    let name = item.until(|token| *token == Token::Symbol('=')).names().join(".");
+    item.take(1);
+    let value = match item.rest {
+        [] => "true".to_owned(),
+        [Spanned { token: Token::Text(text) | Token::Name(text), .. }] => text.clone(),
+        _ => item.text().to_ascii_lowercase(),
+    };
+    (name, value)
 }
 
 /// Reads the values of a partition: `FROM (1) TO (9)`, `IN ('a')`, `WITH (…)` or `DEFAULT`.
@@ -132,19 +161,21 @@ pub(crate) fn bound(sql: &str) -> PartitionBound {
         let text = cursor.text().to_owned();
         let mut values = Vec::new();
         while !cursor.rest.is_empty() {
+            // Skip the keyword before the brackets.
             cursor.take(1);
-            for value in cursor.group().into_iter().flat_map(Cursor::items) {
-                let words = value.names();
-                let is_keywords = words.len() == value.rest.len();
-                values.push(Sql::new(if is_keywords {
-                    words.join(" ")
-                } else {
-                    value.text().into()
-                }));
+            if let Some(group) = cursor.group() {
+                values.extend(group.items().map(bound_value));
             }
         }
         PartitionBound { text, values }
     })
+}
+
+/// Reads one value of a partition. Plain words, such as `MINVALUE` or `MODULUS 4`, get one spelling.
+fn bound_value(value: Cursor<'_>) -> Sql {
+    let words = value.names();
+    let has_only_words = words.len() == value.rest.len();
+    if has_only_words { Sql::new(words.join(" ")) } else { Sql::new(value.text()) }
 }
 
 /// Splits `value::type` at its cast, if the value is one token or one pair of brackets.
@@ -155,6 +186,9 @@ pub(crate) fn cast(sql: &str) -> Option<(String, String)> {
             cursor.take(1);
         }
         let value = start.take(start.rest.len() - cursor.rest.len());
-        (cursor.take(2).text() == "::").then(|| (value.text().into(), cursor.text().into()))
+        if cursor.take(2).text() != "::" {
+            return None;
+        }
+        Some((value.text().to_owned(), cursor.text().to_owned()))
     })
 }

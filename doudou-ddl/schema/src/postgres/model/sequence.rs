@@ -23,40 +23,46 @@ pub(crate) struct Sequence {
 impl Sequence {
     /// Reads the options of `CREATE SEQUENCE`, and `SEQUENCE NAME`, for a column of `table`.
     pub(crate) fn read(sql: &str, table: &Name, bits: u8) -> Result<Self, String> {
-        let wrong = || format!("`sequence = \"{sql}\"` must hold options of `CREATE SEQUENCE`");
+        Self::read_options(sql, table, bits)
+            .ok_or_else(|| format!("`sequence = \"{sql}\"` must hold options of `CREATE SEQUENCE`"))
+    }
+
+    /// Like [`read`](Self::read), but returns `None` for invalid options.
+    fn read_options(sql: &str, table: &Name, bits: u8) -> Option<Self> {
+        // Without these words, one keyword is left of `INCREMENT BY`, `START WITH` and `SEQUENCE NAME`.
         let mut words = tokens(sql)
             .into_iter()
             .map(|spanned| spanned.token)
             .filter(|token| !["by", "with", "sequence"].iter().any(|filler| token.is_word(filler)));
+
         let mut sequence = Self::standard(bits, 1);
         let mut min = None;
         let mut max = None;
         while let Some(word) = words.next() {
-            let mut number = || {
-                let (sign, digits) = match words.next() {
-                    Some(Token::Symbol('-')) => ("-", words.next()),
-                    digits => ("", digits),
-                };
-                let digits = digits.and_then(|token| token.name()).ok_or_else(wrong)?;
-                format!("{sign}{digits}").parse::<i64>().map_err(|_| wrong())
-            };
-            match &*word.name().ok_or_else(wrong)? {
-                "increment" => sequence.increment = number()?,
-                "start" => sequence.start = Some(number()?),
-                "minvalue" => min = Some(number()?),
-                "maxvalue" => max = Some(number()?),
-                "cache" => sequence.cache = number()?,
+            match &*word.name()? {
+                "increment" => sequence.increment = next_number(&mut words)?,
+                "start" => sequence.start = Some(next_number(&mut words)?),
+                "minvalue" => min = Some(next_number(&mut words)?),
+                "maxvalue" => max = Some(next_number(&mut words)?),
+                "cache" => sequence.cache = next_number(&mut words)?,
                 "cycle" => sequence.cycles = true,
-                keyword => match (keyword, words.next().and_then(|token| token.name())) {
-                    ("no", Some(_)) => {}
-                    ("name", Some(name)) => sequence.name = Some(table.beside(&name)),
-                    ("as", Some(ty)) => sequence.bits = Self::bits_of(&ty).ok_or_else(wrong)?,
-                    _ => return Err(wrong()),
-                },
+                // `NO CYCLE`, `NO MINVALUE` and `NO MAXVALUE` only state the defaults.
+                "no" => {
+                    words.next()?.name()?;
+                }
+                "name" => sequence.name = Some(table.beside(&words.next()?.name()?)),
+                "as" => sequence.bits = Self::bits_of(&words.next()?.name()?)?,
+                _ => return None,
             }
         }
+
+        // The default limits depend on the size and the direction, which are known only now.
         let standard = Self::standard(sequence.bits, sequence.increment);
-        Ok(Self { min: min.unwrap_or(standard.min), max: max.unwrap_or(standard.max), ..sequence })
+        Some(Self {
+            min: min.unwrap_or(standard.min),
+            max: max.unwrap_or(standard.max),
+            ..sequence
+        })
     }
 
     /// Returns the size of an integer type.
@@ -67,18 +73,22 @@ impl Sequence {
         }
     }
 
+    /// Returns the sequence that the server creates if only its size and its increment are stated.
     fn standard(bits: u8, increment: i64) -> Self {
-        let limit = i64::MAX >> (64 - bits);
+        let limit = largest(bits);
         let (min, max) = if increment < 0 { (-limit - 1, -1) } else { (1, limit) };
         Self { name: None, bits, start: None, increment, min, max, cache: 1, cycles: false }
     }
 
+    /// Returns the first value: the stated one, or else the limit from which the sequence counts.
     pub(crate) fn first(&self) -> i64 {
         self.start.unwrap_or(if self.increment < 0 { self.max } else { self.min })
     }
 
     /// Returns the options that differ from those of a sequence for a column of `bits`.
     pub(crate) fn options(&self, bits: u8) -> Vec<String> {
+        // The default limits and start follow from this sequence's other options. Its size and its
+        // increment have fixed defaults.
         let mut standard = Self::standard(self.bits, self.increment);
         standard.bits = bits;
         standard.increment = 1;
@@ -88,27 +98,41 @@ impl Sequence {
 
     /// Returns the options of `ALTER SEQUENCE` that turn `old` into this one.
     pub(crate) fn changes_from(&self, old: &Self) -> Vec<String> {
-        let stays = self.start.is_none() && (self.min..=self.max).contains(&old.first());
+        // A start that the struct leaves open stays as it is, unless the new limits exclude it.
+        let keeps_start = self.start.is_none() && (self.min..=self.max).contains(&old.first());
+        let start = if keeps_start { old.first() } else { self.first() };
         let numbers = [
             ("INCREMENT BY", self.increment, old.increment),
             ("MINVALUE", self.min, old.min),
             ("MAXVALUE", self.max, old.max),
-            ("START WITH", if stays { old.first() } else { self.first() }, old.first()),
+            ("START WITH", start, old.first()),
             ("CACHE", self.cache, old.cache),
         ];
-        let numbers = numbers.into_iter().filter(|(_, new, old)| new != old);
-        let cycle = if self.cycles { "CYCLE" } else { "NO CYCLE" };
-        ((self.bits != old.bits).then(|| format!("AS {}", self.ty())).into_iter())
-            .chain(numbers.map(|(option, number, _)| format!("{option} {number}")))
-            .chain((self.cycles != old.cycles).then(|| cycle.to_owned()))
-            .collect()
+
+        let mut options = Vec::new();
+        if self.bits != old.bits {
+            options.push(format!("AS {}", self.ty()));
+        }
+        for (option, new_number, old_number) in numbers {
+            if new_number != old_number {
+                options.push(format!("{option} {new_number}"));
+            }
+        }
+        if self.cycles != old.cycles {
+            let option = if self.cycles { "CYCLE" } else { "NO CYCLE" };
+            options.push(option.to_owned());
+        }
+        options
     }
 
     /// Returns the sequence of an identity column after the column has changed to `bits`.
     pub(crate) fn resized(&self, bits: u8) -> Self {
-        let [old, new] = [self.bits, bits].map(|bits| i64::MAX >> (64 - bits));
-        let min = if self.min == -old - 1 { -new - 1 } else { self.min };
-        Self { bits, min, max: if self.max == old { new } else { self.max }, ..self.clone() }
+        // Only a limit that is the old type's own moves to that of the new type.
+        let old_limit = largest(self.bits);
+        let new_limit = largest(bits);
+        let min = if self.min == -old_limit - 1 { -new_limit - 1 } else { self.min };
+        let max = if self.max == old_limit { new_limit } else { self.max };
+        Self { bits, min, max, ..self.clone() }
     }
 
     fn ty(&self) -> &'static str {
@@ -123,4 +147,18 @@ impl Sequence {
     pub(crate) fn usual_name(table: &Name, column: &str) -> Name {
         table.beside(&names::conventional(&table.name, column, "seq"))
     }
+}
+
+/// Returns the largest signed integer of a size.
+fn largest(bits: u8) -> i64 {
+    i64::MAX >> (64 - bits)
+}
+
+/// Takes an integer, which may have a minus sign.
+fn next_number<'a>(words: &mut impl Iterator<Item = Token<'a>>) -> Option<i64> {
+    let (sign, digits) = match words.next()? {
+        Token::Symbol('-') => ("-", words.next()?),
+        digits => ("", digits),
+    };
+    format!("{sign}{}", digits.name()?).parse().ok()
 }

@@ -5,6 +5,7 @@ use crate::declared::{Action, Auto, Deferral};
 use crate::postgres::lex::tokens;
 use crate::postgres::names::{identifier, string};
 
+/// Returns `sql` if the condition holds, or else nothing.
 fn when(condition: bool, sql: &str) -> &str {
     if condition { sql } else { "" }
 }
@@ -35,11 +36,11 @@ pub(crate) fn column(column: &Column) -> String {
     } else if let Some(default) = &column.default {
         // Operators such as `AT TIME ZONE` need brackets here.
         let is_simple = !default.text.contains(' ') || tokens(&default.text).len() == 1;
-        sql += &if is_simple {
-            format!(" DEFAULT {default}")
+        if is_simple {
+            sql += &format!(" DEFAULT {default}");
         } else {
-            format!(" DEFAULT ({default})")
-        };
+            sql += &format!(" DEFAULT ({default})");
+        }
     }
     sql
 }
@@ -48,7 +49,9 @@ pub(crate) fn column(column: &Column) -> String {
 pub(crate) fn identity(column: &Column) -> Option<String> {
     let counter = column.counter.as_ref().filter(|counter| counter.kind != Auto::Serial)?;
     let mut options = counter.sequence.options(counter.sequence.bits);
-    options.extend(counter.sequence.name.iter().map(|name| format!("SEQUENCE NAME {name}")));
+    if let Some(name) = &counter.sequence.name {
+        options.push(format!("SEQUENCE NAME {name}"));
+    }
     Some(format!("{} AS IDENTITY ({})", generation(counter.kind), options.join(" ")))
 }
 
@@ -69,11 +72,16 @@ pub(crate) fn key(key: &PartKey) -> String {
 
 fn part(part: &Part) -> String {
     let mut sql = key(&part.key) + &collate(part.collation.as_ref());
-    sql.extend(part.ops.iter().map(|ops| format!(" {ops}")));
+    if let Some(ops) = &part.ops {
+        sql += &format!(" {ops}");
+    }
     sql += when(part.descending, " DESC");
+    // By default, `NULL` comes last in ascending order, and first in descending order.
     sql += when(part.nulls_first && !part.descending, " NULLS FIRST");
     sql += when(!part.nulls_first && part.descending, " NULLS LAST");
-    sql.extend(part.operator.iter().map(|operator| format!(" WITH {operator}")));
+    if let Some(operator) = &part.operator {
+        sql += &format!(" WITH {operator}");
+    }
     sql
 }
 
@@ -87,15 +95,14 @@ pub(crate) fn partition_key(key: &Shape) -> String {
 }
 
 /// Returns `name = value, …`.
-pub(crate) fn parameters(all: &Parameters) -> String {
-    let one = |(name, value): &(String, String)| {
-        if value.bytes().all(|byte| byte.is_ascii_digit()) {
-            format!("{name} = {value}")
-        } else {
-            format!("{name} = {}", string(value))
-        }
-    };
-    all.iter().map(one).collect::<Vec<_>>().join(", ")
+pub(crate) fn parameters(parameters: &Parameters) -> String {
+    let mut assignments = Vec::new();
+    for (name, value) in parameters {
+        let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
+        let literal = if is_number { value.clone() } else { string(value) };
+        assignments.push(format!("{name} = {literal}"));
+    }
+    assignments.join(", ")
 }
 
 /// Returns the clauses after the parts of an index, with `nulls` in its place.
@@ -108,7 +115,9 @@ fn clauses(shape: &Shape, nulls: &str) -> String {
     if !shape.parameters.is_empty() {
         sql += &format!(" WITH ({})", parameters(&shape.parameters));
     }
-    sql.extend(shape.condition.iter().map(|condition| format!(" WHERE ({condition})")));
+    if let Some(condition) = &shape.condition {
+        sql += &format!(" WHERE ({condition})");
+    }
     sql
 }
 
@@ -124,6 +133,7 @@ pub(crate) fn exclusion(of: &Shape) -> String {
     shape(of) + deferral(of.deferral)
 }
 
+/// Returns `CREATE INDEX`. `mode` is empty, or `CONCURRENTLY` and a space.
 pub(crate) fn create_index(table: &Name, index: &Index, mode: &str) -> String {
     let unique = when(index.role.is_unique(), "UNIQUE ");
     let name = identifier(&index.name);
@@ -167,12 +177,14 @@ pub(crate) fn reference(reference: &Reference) -> String {
     let references = names(&reference.references);
     let mut sql = format!("FOREIGN KEY ({columns}) REFERENCES {} ({references})", reference.parent);
     sql += when(reference.match_full, " MATCH FULL");
+    // `ON DELETE` comes last, because the columns that it sets follow it.
     for (event, action) in [("UPDATE", reference.on_update), ("DELETE", reference.on_delete)] {
-        sql += when(action != Action::NoAction, &format!(" ON {event} {}", action.as_sql()));
+        if action != Action::NoAction {
+            sql += &format!(" ON {event} {}", action.as_sql());
+        }
     }
-    sql += when(
-        !reference.on_delete_sets.is_empty(),
-        &format!(" ({})", names(&reference.on_delete_sets)),
-    );
+    if !reference.on_delete_sets.is_empty() {
+        sql += &format!(" ({})", names(&reference.on_delete_sets));
+    }
     sql + deferral(reference.deferral) + when(!reference.is_enforced, " NOT ENFORCED")
 }

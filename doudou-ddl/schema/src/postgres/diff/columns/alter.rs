@@ -68,7 +68,7 @@ impl Diff<'_> {
             }
             self.add(at, alter_column(table, name, "DROP EXPRESSION", changed));
         }
-        self.plan_counter(at, table, [old, new], &mut alter.after);
+        self.plan_counter(at, table, old, new, &mut alter.after);
 
         // A column that becomes required may have rows with `NULL`, which then get `fill`.
         let mut not_null = self.change_nullability(at, old, new, alter);

@@ -23,24 +23,38 @@ impl Custom {
         let columns = tables.iter().flat_map(|table| &table.columns);
         let mut generated = columns.filter_map(|column| column.generated.as_ref());
         let mut custom = Self::default();
-        if session.version >= 18 && generated.any(|generated| !generated.stored) {
-            for (query, names) in [(FUNCTIONS, &mut custom.functions), (TYPES, &mut custom.types)] {
-                names.extend(session.query(query).await?.iter().map(|row| row.value().to_owned()));
-            }
+        if session.version < 18 || generated.all(|generated| generated.stored) {
+            return Ok(custom);
         }
+
+        let rows = session.query(FUNCTIONS).await?;
+        custom.functions = rows.iter().map(|row| row.value().to_owned()).collect();
+        let rows = session.query(TYPES).await?;
+        custom.types = rows.iter().map(|row| row.value().to_owned()).collect();
         Ok(custom)
     }
 
     /// Whether an expression calls such a function, or has such a type in a cast or a column.
     pub(super) fn is_used(&self, table: &Table, sql: &str) -> bool {
-        let names =
-            |sql: &str| tokens(sql).iter().filter_map(|word| word.token.name()).collect::<Vec<_>>();
-        let is_type = |name: &String| self.types.contains(name);
+        if functions(sql).iter().any(|name| self.functions.contains(name)) {
+            return true;
+        }
+
+        // A column may have the name of a type, so only other names count as casts.
         let is_column = |name: &String| table.columns.iter().any(|column| column.name == *name);
-        let inputs = table.columns.iter().filter(|column| mentions(sql, &column.name));
-        let mut types = inputs.map(|column| column_type(table, column));
-        functions(sql).iter().any(|name| self.functions.contains(name))
-            || names(sql).iter().any(|name| is_type(name) && !is_column(name))
-            || types.any(|ty| ty.enumeration.is_some() || names(&ty.sql).iter().any(is_type))
+        if names_in(sql).iter().any(|name| self.types.contains(name) && !is_column(name)) {
+            return true;
+        }
+
+        let mut inputs = table.columns.iter().filter(|column| mentions(sql, &column.name));
+        inputs.any(|column| {
+            let ty = column_type(table, column);
+            ty.enumeration.is_some()
+                || names_in(&ty.sql).iter().any(|name| self.types.contains(name))
+        })
     }
+}
+
+fn names_in(sql: &str) -> Vec<String> {
+    tokens(sql).iter().filter_map(|word| word.token.name()).collect()
 }

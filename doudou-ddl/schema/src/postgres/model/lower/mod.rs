@@ -6,7 +6,7 @@ mod keys;
 
 use std::collections::BTreeMap;
 
-use super::{Name, Parameters, Table, read};
+use super::{Name, Parameters, Shape, Table, read};
 use crate::declared;
 use crate::plan::{Conflict, Kept};
 use crate::postgres::expression::{enclosed, translate};
@@ -55,6 +55,7 @@ struct Lower<'a> {
 }
 
 impl Lower<'_> {
+    /// Notes a conflict. The conversion goes on, so that one run reports all of them.
     fn refuse(&mut self, message: String) {
         self.wanted.conflicts.push(Conflict { table: self.name.label(self.home), message });
     }
@@ -65,6 +66,7 @@ impl Lower<'_> {
         self.wanted.kept.push(Kept { table: self.name.label(self.home), reason });
     }
 
+    /// Returns the value, or notes the error as a conflict and returns a default in its place.
     fn or_refuse<T: Default>(&mut self, result: Result<T, String>) -> T {
         result.unwrap_or_else(|message| {
             self.refuse(message);
@@ -72,67 +74,87 @@ impl Lower<'_> {
         })
     }
 
+    /// Translates a declared expression for PostgreSQL.
     fn expression(&mut self, sql: &str) -> String {
         self.or_refuse(translate(self.table, sql))
     }
 
-    /// Returns SQL that is no expression.
+    /// Returns declared SQL that is no expression, such as a type or options, without translating
+    /// it. It is refused unless it is [`enclosed`].
     fn clause<'s>(&mut self, sql: &'s str) -> &'s str {
         self.or_refuse(enclosed(sql).map(|()| sql))
     }
 
     fn table(mut self, key_names: Vec<String>) -> Table {
         let declared = self.table;
-        let parents = declared
-            .partition_of
-            .iter()
-            .map(|partition_of| &partition_of.0)
-            .chain(&declared.inherits);
+        let columns = declared.columns.iter().map(|column| self.column(column)).collect();
+
+        let mut parents = Vec::new();
+        let mut bound = None;
+        if let Some((parent, values)) = &declared.partition_of {
+            parents.push(Name::of(parent, self.home));
+            bound = Some(read::bound(self.clause(values)));
+        }
+        parents.extend(declared.inherits.iter().map(|parent| Name::of(parent, self.home)));
+
         let mut table = Table {
             name: self.name.clone(),
             comment: declared.comment.clone(),
-            columns: declared.columns.iter().map(|column| self.column(column)).collect(),
-            bound: declared
-                .partition_of
-                .as_ref()
-                .map(|partition_of| read::bound(self.clause(&partition_of.1))),
-            parents: parents.map(|parent| Name::of(parent, self.home)).collect(),
+            columns,
+            bound,
+            parents,
             is_unlogged: declared.is_unlogged,
             parameters: self.parameters(),
+            partition_key: self.partition_key(),
             borrows_columns: declared.partition_of.is_some() && declared.columns.is_empty(),
             ..Table::default()
         };
-        if let Some(sql) = declared.partition_by.as_ref().filter(|sql| !sql.is_empty()) {
-            let key = read::shape(&self.expression(sql));
-            table.partition_key =
-                key.filter(|key| ["range", "list", "hash"].contains(&&*key.method));
-            if table.partition_key.is_none() {
-                self.ignore(&format!("`partition_by = \"{sql}\"`"));
-            }
-        }
-        let storage = [
+
+        let unused = [
             ("`engine`", &declared.engine),
             ("`charset`", &declared.charset),
             ("`row_format`", &declared.row_format),
         ];
-        storage.iter().filter(|option| option.1.is_some()).for_each(|option| self.ignore(option.0));
+        for (attribute, value) in unused {
+            if value.is_some() {
+                self.ignore(attribute);
+            }
+        }
+
         self.keys(&mut table, key_names);
         table
     }
 
+    /// Reads `partition_by`. A form that PostgreSQL lacks is ignored, with a note.
+    fn partition_key(&mut self) -> Option<Shape> {
+        let declared = self.table;
+        let sql = declared.partition_by.as_ref().filter(|sql| !sql.is_empty())?;
+        if let Some(key) = read::shape(&self.expression(sql))
+            && matches!(&*key.method, "range" | "list" | "hash")
+        {
+            return Some(key);
+        }
+        self.ignore(&format!("`partition_by = \"{sql}\"`"));
+        None
+    }
+
+    /// Returns the table's options that are storage parameters of PostgreSQL. Others are ignored,
+    /// except that a table which asks for encryption must not be created without it.
     fn parameters(&mut self) -> Parameters {
         const PREFIXES: [&str; 7] =
             ["autovacuum_", "fillfactor", "log_", "parallel_", "toast", "user_catalog", "vacuum_"];
         let sql = self.clause(self.table.options.as_deref().unwrap_or_default());
-        let (own, others): (Parameters, _) = (read::parameters(sql).into_iter())
-            .partition(|(name, _)| PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
-        for (name, value) in others {
-            if name.starts_with("encrypt") && value.to_ascii_lowercase().starts_with('y') {
+
+        let mut parameters = Parameters::new();
+        for (name, value) in read::parameters(sql) {
+            if PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+                parameters.push((name, value));
+            } else if name.starts_with("encrypt") && value.to_ascii_lowercase().starts_with('y') {
                 self.refuse(format!("PostgreSQL has no option `{name}`: remove it"));
             } else {
                 self.ignore(&format!("the option `{name}`"));
             }
         }
-        own
+        parameters
     }
 }

@@ -26,7 +26,7 @@ pub(crate) enum Health {
     Broken,
 }
 
-/// Statements that change nothing, and whose error shows something.
+/// Statements that change nothing. Their error code reveals a right, or the health of a trigger.
 #[derive(Debug, Clone)]
 pub(crate) struct Probe {
     pub(crate) sql: String,
@@ -42,7 +42,7 @@ pub(crate) enum Right {
     CreateView,
 }
 
-/// A kind of values that a column can hold, but its field can't.
+/// A kind of value that a column can hold, but its field can't read.
 pub(crate) struct Misfit {
     /// The condition that finds them.
     pub(crate) condition: String,
@@ -78,6 +78,7 @@ impl Remedy {
     }
 }
 
+/// The SQL of one database. Its methods only write statements, and run none.
 pub(crate) trait Dialect: Sync {
     /// Returns the values that only this database has, and that `field` can't read. `stored` is its
     /// column, described without the field.
@@ -193,7 +194,7 @@ pub(crate) trait Dialect: Sync {
         value.to_owned()
     }
 
-    /// Returns an expression in a form that fails a write if it casts a text to a number that it isn't.
+    /// Returns an expression in a form that fails a write if it casts a non-numeric text to a number.
     fn strict(&self, sql: &str) -> String {
         sql.to_owned()
     }
@@ -214,7 +215,7 @@ pub(crate) trait Dialect: Sync {
     }
 
     /// Returns the statements that update the rows of a range for which `condition` holds. They
-    /// give up rather than risk a deadlock, unless the range `is_single` row.
+    /// give up rather than risk a deadlock, unless `is_single` says that the range is one row.
     fn batch(
         &self,
         table: &str,
@@ -320,8 +321,8 @@ pub(crate) trait Dialect: Sync {
         format!("SELECT count(*) FROM {}", self.table(table))
     }
 
-    /// Returns a query for the level, code and text of the last query's warnings, if that only warns
-    /// of a value which would fail a write.
+    /// Returns a query for the level, code and text of the last query's warnings. It is needed where
+    /// a query only warns of a value that would fail a write.
     fn warnings(&self) -> Option<&'static str> {
         None
     }

@@ -51,7 +51,7 @@ pub(crate) struct Filling {
 }
 
 impl Filling {
-    /// Returns it with all expressions in their [strict](Dialect::strict) form.
+    /// Returns a copy with all expressions in their [strict](Dialect::strict) form.
     pub(crate) fn strict(&self, dialect: &dyn Dialect) -> Self {
         let mut strict = self.clone();
         for formula in strict.down.iter_mut().chain(&mut strict.siblings).chain([&mut strict.value])
@@ -110,21 +110,22 @@ pub(crate) struct Body<'a> {
 
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 impl Body<'_> {
+    /// Returns the body for `INSERT`. The side that the writer has left `NULL` is set from the other.
     pub(crate) fn on_insert(&self) -> String {
         let own = self.trigger.column;
         let is_written = format!("{} IS NOT NULL", self.cell(own));
         match self.trigger.source {
             ValueOrigin::Twin(twin) => {
-                format!(
-                    "IF {is_written} THEN {} ELSE {} END IF;",
-                    self.copy(own, twin),
-                    self.copy(twin, own)
-                )
+                let set_twin = self.copy(own, twin);
+                let set_own = self.copy(twin, own);
+                format!("IF {is_written} THEN {set_twin} ELSE {set_own} END IF;")
             }
             ValueOrigin::Fill(Filling { value, down, .. }) if down.is_empty() => {
                 format!("IF NOT ({is_written}) THEN {} END IF;", self.compute(value))
             }
             ValueOrigin::Fill(Filling { value, down, .. }) => {
+                // An old version always writes its required columns. If one is `NULL`, the row is
+                // from a new version, even if that has written `NULL` into this column.
                 let required = down.iter().filter(|old| old.is_required);
                 let lacks_old =
                     any(required.map(|old| format!("{} IS NULL", self.cell(&old.column))));
@@ -140,46 +141,72 @@ impl Body<'_> {
         }
     }
 
+    /// Returns the body for `UPDATE`. The side that the writer has left unchanged is set from the
+    /// other.
     pub(crate) fn on_update(&self) -> String {
+        match self.trigger.source {
+            ValueOrigin::Twin(twin) => self.update_twins(twin),
+            ValueOrigin::Fill(filling) => self.update_filled(filling),
+        }
+    }
+
+    fn update_twins(&self, twin: &str) -> String {
+        let own = self.trigger.column;
+        format!(
+            "IF {} THEN {} ELSEIF {} THEN {} END IF;",
+            self.changes(own),
+            self.copy(own, twin),
+            self.changes(twin),
+            self.copy(twin, own)
+        )
+    }
+
+    fn update_filled(&self, filling: &Filling) -> String {
+        let Filling { value, removed, down, siblings, .. } = filling;
         let own = self.trigger.column;
         let is_written = self.changes(own);
-        let Filling { value, removed, down, siblings, .. } = match self.trigger.source {
-            ValueOrigin::Fill(filling) => filling,
-            ValueOrigin::Twin(twin) => {
-                return format!(
-                    "IF {is_written} THEN {} ELSEIF {} THEN {} END IF;",
-                    self.copy(own, twin),
-                    self.changes(twin),
-                    self.copy(twin, own)
-                );
-            }
-        };
         let old_is_written = any(removed.iter().map(|column| self.changes(column)));
-        let is_missing = any(value.is_required.then(|| format!("{} IS NULL", self.cell(own))));
-        // The first trigger of a split computes all its columns. Then both sides have changed, and
-        // the other triggers do nothing.
+        let compute_own = self.compute(value);
+
+        // An old version has changed the old columns. The first trigger of a split computes all its
+        // columns. Then both sides have changed, and the other triggers do nothing.
         let sibling_is_written = any(siblings.iter().map(|sibling| self.changes(&sibling.column)));
         let mut body = format!(
-            "IF {old_is_written} AND NOT ({is_written} OR {sibling_is_written}) THEN {0} {1} ELSEIF {is_missing} THEN {0}",
-            self.compute(value),
+            "IF {old_is_written} AND NOT ({is_written} OR {sibling_is_written}) THEN {compute_own} {}",
             self.compute_all(siblings)
         );
+
+        // In a required column, `NULL` means that the row isn't filled yet.
+        let is_missing = if value.is_required {
+            format!("({} IS NULL)", self.cell(own))
+        } else {
+            "FALSE".to_owned()
+        };
+        body += &format!(" ELSEIF {is_missing} THEN {compute_own}");
+
+        // A new version has changed the column, so the old columns follow. A backfill replaces
+        // `NULL` by the fill, and must leave the old columns alone.
         if !down.is_empty() {
-            // A backfill replaces `NULL` by the fill, and must leave the old columns alone.
+            let had_value = format!("OLD.{} IS NOT NULL", self.dialect.identifier(own));
+            let differs_from_fill = if value.is_required {
+                "FALSE".to_owned()
+            } else {
+                format!("({})", self.disagrees(std::slice::from_ref(value)))
+            };
             body += &format!(
-                " ELSEIF {is_written} AND NOT {old_is_written} AND (OLD.{} IS NOT NULL OR {}) THEN {}",
-                self.dialect.identifier(own),
-                any((!value.is_required).then(|| self.disagrees(std::slice::from_ref(value)))),
+                " ELSEIF {is_written} AND NOT {old_is_written} AND ({had_value} OR {differs_from_fill}) THEN {}",
                 self.compute_all(down)
             );
         }
         body + " END IF;"
     }
 
+    /// Returns a column of the new row.
     fn cell(&self, column: &str) -> String {
         format!("NEW.{}", self.dialect.identifier(column))
     }
 
+    /// Returns the condition that the update changes a column.
     fn changes(&self, column: &str) -> String {
         self.dialect
             .differs(&self.cell(column), &format!("OLD.{}", self.dialect.identifier(column)))
@@ -189,27 +216,30 @@ impl Body<'_> {
         (self.assign)(&self.cell(to), &self.cell(from))
     }
 
-    /// Returns the result of a formula for the new row.
+    /// Returns the result of a formula for the new row. The formula uses plain column names, so it
+    /// is selected from a derived table that has the row's inputs and the table's name.
     fn result(&self, formula: &Formula) -> String {
-        let twins = if let ValueOrigin::Fill(filling) = self.trigger.source {
-            &filling.twins[..]
-        } else {
-            &[]
-        };
-        let named = |input: &String| {
-            // The trigger of a renamed input may run after this one.
-            let value = match twins.iter().find(|[new, _]| new == input) {
-                Some([new, old]) => format!("coalesce({}, {})", self.cell(new), self.cell(old)),
-                None => self.cell(input),
-            };
-            format!("{value} AS {}, ", self.dialect.identifier(input))
-        };
+        let mut inputs = String::new();
+        for input in &formula.inputs {
+            inputs += &format!("{} AS {}, ", self.input(input), self.dialect.identifier(input));
+        }
+        // `doudou_row` keeps the select list valid if there are no inputs.
         format!(
-            "(SELECT {} FROM (SELECT {}0 AS doudou_row) AS {})",
+            "(SELECT {} FROM (SELECT {inputs}0 AS doudou_row) AS {})",
             formula.enclosed(),
-            formula.inputs.iter().map(named).collect::<String>(),
             self.dialect.identifier(&self.trigger.table.name)
         )
+    }
+
+    /// Returns the value of a formula's input in the new row.
+    fn input(&self, column: &str) -> String {
+        // The trigger of a renamed input may run after this one, so either name may have the value.
+        if let ValueOrigin::Fill(filling) = self.trigger.source
+            && let Some([new, old]) = filling.twins.iter().find(|[new, _]| new == column)
+        {
+            return format!("coalesce({}, {})", self.cell(new), self.cell(old));
+        }
+        self.cell(column)
     }
 
     /// Returns the condition that a column differs from the result of its formula.
@@ -223,6 +253,8 @@ impl Body<'_> {
         }))
     }
 
+    /// Returns the statements that set a column to the result of its formula. They fail the write
+    /// if a required column gets `NULL`.
     fn compute(&self, formula: &Formula) -> String {
         let cell = self.cell(&formula.column);
         let assignment = (self.assign)(&cell, &self.result(formula));

@@ -1,5 +1,7 @@
 //! Pairs the columns of one table.
 
+use std::cmp::Ordering;
+
 use super::names::{Name, Pairing, Rename, cycles};
 use crate::naming::Case;
 use crate::plan::{Conflict, Kept};
@@ -29,7 +31,7 @@ impl Columns {
     /// column at two positions differ in more than their names.
     ///
     /// # Errors
-    /// Nothing shows whether a swap has been done.
+    /// Fails if nothing shows whether a swap has been done.
     pub fn pair(
         table: &str,
         declared: &[Name<'_>],
@@ -51,6 +53,8 @@ impl Columns {
         Self::with_conflict("", declared, existing, case, differs).0
     }
 
+    /// Pairs the columns, and also returns the conflict for the first swap that can't be decided.
+    /// The columns of such a swap keep their names.
     fn with_conflict(
         table: &str,
         declared: &[Name<'_>],
@@ -58,48 +62,49 @@ impl Columns {
         case: Case,
         differs: impl Fn(usize, usize) -> bool,
     ) -> (Self, Option<Conflict>) {
-        let mut conflict = None;
         let mut pairing = Pairing::new(declared, existing, case);
-        let renames = |pairing: &Pairing, all: &[usize]| -> Vec<Rename> {
-            all.iter().filter_map(|at| pairing.rename(*at, declared, existing)).collect()
-        };
         let mut swaps = Vec::new();
         let mut kept = Vec::new();
+        let mut conflict = None;
+
         for cycle in cycles(declared, case) {
-            if cycle.iter().any(|at| pairing.requested[*at].is_none()) {
+            // Only a cycle whose old columns all exist looks the same before and after its swap.
+            if cycle.iter().any(|&at| pairing.requested[at].is_none()) {
                 continue;
             }
             let names: Vec<_> =
-                cycle.iter().map(|at| format!("`{}`", declared[*at].name)).collect();
-            let table = table.to_owned();
+                cycle.iter().map(|&at| format!("`{}`", declared[at].name)).collect();
             let names = names.join(" and ");
-            let [as_is, swapped] = [&pairing.namesakes, &pairing.requested]
-                .map(|choice| distance(&pairing, &cycle, choice, &differs));
-            if swapped < as_is {
-                cycle.iter().for_each(|at| pairing.sources[*at] = pairing.requested[*at]);
-                swaps.push(renames(&pairing, &cycle));
-            } else if as_is < swapped {
-                let reason =
-                    format!("{names} appear to be swapped already: remove their `rename_from`");
-                kept.push(Kept { table, reason });
-            } else {
-                let message = format!(
-                    "can't tell whether {names} are swapped already: put each field at its old \
-                     column's position"
-                );
-                conflict.get_or_insert(Conflict { table, message });
+
+            let as_is = distance(&pairing, &cycle, &pairing.namesakes, &differs);
+            let swapped = distance(&pairing, &cycle, &pairing.requested, &differs);
+            match swapped.cmp(&as_is) {
+                Ordering::Less => {
+                    for &at in &cycle {
+                        pairing.sources[at] = pairing.requested[at];
+                    }
+                    swaps.push(pairing.renames(&cycle, declared, existing));
+                }
+                Ordering::Greater => {
+                    let reason =
+                        format!("{names} appear to be swapped already: remove their `rename_from`");
+                    kept.push(Kept { table: table.to_owned(), reason });
+                }
+                Ordering::Equal => {
+                    let message = format!(
+                        "can't tell whether {names} are swapped already: put each field at its old \
+                         column's position"
+                    );
+                    conflict.get_or_insert(Conflict { table: table.to_owned(), message });
+                }
             }
         }
-        let respelled = declared.iter().enumerate().filter_map(|(at, Name { name, .. })| {
-            let old = existing
-                [pairing.sources[at].filter(|source| pairing.namesakes[at] == Some(*source))?];
-            (old != *name).then(|| Rename::new(old, name))
-        });
+
         let columns = Self {
             undeclared: pairing.undeclared(existing.len()),
-            respelled: respelled.collect(),
+            respelled: respellings(&pairing, declared, existing),
             kept,
-            chains: renames(&pairing, &pairing.pending),
+            chains: pairing.renames(&pairing.pending, declared, existing),
             swaps,
             sources: pairing.sources,
         };
@@ -125,18 +130,38 @@ impl Columns {
     }
 }
 
-/// Counts the columns of a cycle that differ from their source in `choice`, plus 1 if the columns
-/// that keep their names and those of the cycle are out of order.
+/// Returns a rename for each column that is paired with its namesake, but is declared in another
+/// letter case.
+fn respellings(pairing: &Pairing, declared: &[Name<'_>], existing: &[&str]) -> Vec<Rename> {
+    let mut renames = Vec::new();
+    for (at, column) in declared.iter().enumerate() {
+        if let Some(source) = pairing.unrenamed_source(at)
+            && existing[source] != column.name
+        {
+            renames.push(Rename::new(existing[source], column.name));
+        }
+    }
+    renames
+}
+
+/// Measures how far the table is from its struct if the columns of a cycle come from the existing
+/// ones in `choice`.
+///
+/// Each column of the cycle that differs from its source counts 1. So does a wrong order among those
+/// columns and the ones that keep their names.
 fn distance(
     pairing: &Pairing,
     cycle: &[usize],
     choice: &[Option<usize>],
     differs: impl Fn(usize, usize) -> bool,
 ) -> usize {
-    let mut order: Vec<_> = (pairing.sources.iter().zip(&pairing.namesakes))
-        .map(|(source, namesake)| source.filter(|_| source == namesake))
-        .collect();
-    cycle.iter().for_each(|at| order[*at] = choice[*at]);
-    let different = cycle.iter().filter(|at| choice[**at].is_none_or(|old| differs(**at, old)));
-    different.count() + usize::from(!order.iter().flatten().is_sorted())
+    let mut old_positions: Vec<_> =
+        (0..pairing.sources.len()).map(|at| pairing.unrenamed_source(at)).collect();
+    for &at in cycle {
+        old_positions[at] = choice[at];
+    }
+    let is_in_order = old_positions.iter().flatten().is_sorted();
+
+    let different = cycle.iter().filter(|&&at| choice[at].is_none_or(|old| differs(at, old)));
+    different.count() + usize::from(!is_in_order)
 }

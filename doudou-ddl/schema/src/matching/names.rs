@@ -49,35 +49,28 @@ pub(super) struct Pairing {
 }
 
 impl Pairing {
+    /// Pairs the names. The names of a cycle stay with their namesakes.
     pub(super) fn new(declared: &[Name<'_>], existing: &[&str], case: Case) -> Self {
         let positions: HashMap<_, _> =
             existing.iter().enumerate().map(|(at, name)| (case.key(name), at)).collect();
         let find = |name: &str| positions.get(&*case.key(name)).copied();
         let namesakes: Vec<_> = declared.iter().map(|wanted| find(wanted.name)).collect();
-        let mut claimed = BTreeSet::new();
-        let requested: Vec<_> = (declared.iter().zip(&namesakes))
-            .map(|(wanted, namesake)| {
-                find(wanted.renamed_from?).filter(|old| Some(*old) != *namesake)
-            })
-            .map(|old| old.filter(|old| claimed.insert(*old)))
-            .collect();
 
-        let mut ready = BTreeSet::new();
-        let mut waiting = BTreeMap::new();
-        for (at, old) in requested.iter().enumerate().filter_map(|(at, old)| Some((at, (*old)?))) {
-            if let Some(occupant) = namesakes[at] {
-                waiting.insert(occupant, (at, old));
-            } else {
-                ready.insert((at, old));
+        // If several names request the same existing object, the first one gets it.
+        let mut requested = vec![None; declared.len()];
+        let mut claimed = BTreeSet::new();
+        for (at, wanted) in declared.iter().enumerate() {
+            if let Some(old) = wanted.renamed_from.and_then(find)
+                && namesakes[at] != Some(old)
+                && claimed.insert(old)
+            {
+                requested[at] = Some(old);
             }
         }
-        let mut pending = Vec::new();
-        let mut freed = BTreeSet::new();
-        while let Some((at, old)) = ready.pop_first() {
-            ready.extend(waiting.remove(&old));
-            pending.push(at);
-            freed.insert(old);
-        }
+
+        // An object that is renamed no longer belongs to the declared name that it has now.
+        let pending = pending_renames(&namesakes, &requested);
+        let freed: BTreeSet<usize> = pending.iter().filter_map(|&at| requested[at]).collect();
         let mut sources: Vec<_> =
             namesakes.iter().map(|namesake| namesake.filter(|at| !freed.contains(at))).collect();
         for &at in &pending {
@@ -86,14 +79,25 @@ impl Pairing {
         Self { namesakes, requested, sources, pending }
     }
 
-    /// Returns the rename that the declared name at `at` requests.
-    pub(super) fn rename(
+    /// Returns the renames that the declared names at `positions` request.
+    pub(super) fn renames(
         &self,
-        at: usize,
+        positions: &[usize],
         declared: &[Name<'_>],
         existing: &[&str],
-    ) -> Option<Rename> {
-        Some(Rename::new(existing[self.requested[at]?], declared[at].name))
+    ) -> Vec<Rename> {
+        let mut renames = Vec::new();
+        for &at in positions {
+            if let Some(old) = self.requested[at] {
+                renames.push(Rename::new(existing[old], declared[at].name));
+            }
+        }
+        renames
+    }
+
+    /// Returns the source of the declared name at `at`, if that is its namesake.
+    pub(super) fn unrenamed_source(&self, at: usize) -> Option<usize> {
+        if self.sources[at] == self.namesakes[at] { self.sources[at] } else { None }
     }
 
     /// Returns the existing objects, of `count`, that no declared name is paired with.
@@ -104,26 +108,65 @@ impl Pairing {
     }
 }
 
+/// Returns the declared names whose requested rename can run, in execution order.
+///
+/// A rename can run if its new name is unused, or once the object with that name is renamed itself.
+/// The renames of a cycle wait for each other, so they aren't returned.
+fn pending_renames(namesakes: &[Option<usize>], requested: &[Option<usize>]) -> Vec<usize> {
+    let mut ready = BTreeSet::new();
+    // The other renames, by the existing object that occupies their new name.
+    let mut waiting = BTreeMap::new();
+    for (at, old) in requested.iter().enumerate() {
+        let Some(old) = *old else { continue };
+        if let Some(occupant) = namesakes[at] {
+            waiting.insert(occupant, (at, old));
+        } else {
+            ready.insert((at, old));
+        }
+    }
+
+    let mut pending = Vec::new();
+    while let Some((at, old)) = ready.pop_first() {
+        pending.push(at);
+        ready.extend(waiting.remove(&old));
+    }
+    pending
+}
+
 /// Returns the groups of declared names that trade places. In a group, each name is renamed from the
 /// next one, and the last from the first.
 pub(super) fn cycles(declared: &[Name<'_>], case: Case) -> Vec<Vec<usize>> {
-    let renames =
-        || declared.iter().enumerate().filter_map(|(at, name)| Some((at, name.renamed_from?)));
-    let positions: HashMap<_, _> =
-        renames().map(|(at, _)| (case.key(declared[at].name), at)).collect();
-    let mut previous: BTreeMap<usize, usize> = renames()
-        .filter_map(|(at, old)| Some((at, *positions.get(&*case.key(old))?)))
-        .filter(|(new, old)| new != old)
-        .collect();
-    let mut cycles = Vec::new();
+    // Only a name with a `rename_from` can be part of a cycle.
+    let mut positions = HashMap::new();
+    for (at, wanted) in declared.iter().enumerate() {
+        if wanted.renamed_from.is_some() {
+            positions.insert(case.key(wanted.name), at);
+        }
+    }
+
+    // For each of those names, the other one that it is renamed from.
+    let mut previous: BTreeMap<usize, usize> = BTreeMap::new();
+    for (at, wanted) in declared.iter().enumerate() {
+        if let Some(old_name) = wanted.renamed_from
+            && let Some(&old) = positions.get(&*case.key(old_name))
+            && old != at
+        {
+            previous.insert(at, old);
+        }
+    }
+
     // Each rename is followed once: a chain ends where an earlier one has passed.
+    let mut cycles = Vec::new();
     while let Some((first, mut old)) = previous.pop_first() {
         let mut chain = vec![first];
         while let Some(older) = previous.remove(&old) {
             chain.push(old);
             old = older;
         }
-        cycles.extend(chain.iter().position(|at| *at == old).map(|start| chain.split_off(start)));
+        // If the chain has led back into itself, the part from there on is a cycle.
+        if let Some(start) = chain.iter().position(|&at| at == old) {
+            cycles.push(chain.split_off(start));
+        }
     }
     cycles
 }

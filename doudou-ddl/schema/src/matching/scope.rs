@@ -40,25 +40,34 @@ impl<'a> Scope<'a> {
         undeclared: impl IntoIterator<Item = &'n str>,
     ) -> Self {
         let prefix = options.prefix.to_lowercase();
-        let bare = |name: &str| Some(local(name).to_lowercase().strip_prefix(&prefix)?.to_owned());
-        let tables: Vec<_> =
-            declared.into_iter().filter(|table| bare(table.name).is_some()).collect();
-        let names =
-            tables.iter().flat_map(|table| table.renamed_from.into_iter().chain([table.name]));
-        let declared: BTreeSet<String> = names.filter_map(bare).collect();
-        let is_separated = prefix.is_empty() || prefix.ends_with('_');
+
+        // Another installation may still have a table under its former name.
+        let mut table_count: usize = 0;
+        let mut stems = BTreeSet::new();
+        for table in declared {
+            let Some(stem) = without_prefix(table.name, &prefix) else { continue };
+            table_count += 1;
+            stems.insert(stem);
+            stems.extend(table.renamed_from.and_then(|name| without_prefix(name, &prefix)));
+        }
+
+        // Count the copies under each extension of the prefix: `a_eu_item` is one of `a_item` under
+        // `eu_`. An extension must end in `_`, unless the prefix itself ends in another character.
+        let needs_separator = prefix.is_empty() || prefix.ends_with('_');
         let mut copies = BTreeMap::<String, usize>::new();
-        for name in undeclared.into_iter().filter_map(bare) {
-            for (extra, rest) in name.char_indices().skip(1).map(|(at, _)| name.split_at(at)) {
-                if (extra.ends_with('_') || !is_separated) && declared.contains(rest) {
-                    *copies.entry(extra.to_owned()).or_default() += 1;
+        for name in undeclared.into_iter().filter_map(|name| without_prefix(name, &prefix)) {
+            for (at, _) in name.char_indices().skip(1) {
+                let (extension, stem) = name.split_at(at);
+                if (extension.ends_with('_') || !needs_separator) && stems.contains(stem) {
+                    *copies.entry(extension.to_owned()).or_default() += 1;
                 }
             }
         }
-        let least = if prefix.is_empty() { 2 } else { tables.len().min(2) };
-        let enough = tables.len().div_ceil(2).max(least);
+
+        let least = if prefix.is_empty() { 2 } else { table_count.min(2) };
+        let enough = table_count.div_ceil(2).max(least);
         copies.retain(|_, count| *count >= enough);
-        let others = copies.keys().map(|extra| format!("{prefix}{extra}")).collect();
+        let others = copies.keys().map(|extension| format!("{prefix}{extension}")).collect();
         Self { naming, options, others }
     }
 
@@ -87,21 +96,30 @@ impl<'a> Scope<'a> {
 }
 
 impl Naming {
-    /// Like [`is_listed`]. A pattern may also have any name that this connection takes for the table.
+    /// Like [`is_listed`]. A pattern may also use any other name that means the same table on this
+    /// connection.
     #[must_use]
     pub fn is_listed(&self, patterns: &[String], prefix: &str, table: &str) -> bool {
+        if is_listed(patterns, prefix, table) {
+            return true;
+        }
+
         let key = self.parse(table);
         let is_at_home = !key.as_str().contains('.');
-        let is_listed_at_home = |pattern: &str| {
-            let Some((namespace, rest)) = pattern.split_once('.') else { return false };
-            is_at_home
+        for pattern in patterns {
+            if self.is_meant(pattern, prefix, &key) {
+                return true;
+            }
+            // A pattern may name the connection's own namespace, which the table's key omits.
+            if is_at_home
+                && let Some((namespace, rest)) = pattern.split_once('.')
                 && Some(namespace) == self.home()
                 && is_listed(&[rest.to_owned()], prefix, table)
-        };
-        is_listed(patterns, prefix, table)
-            || patterns
-                .iter()
-                .any(|pattern| self.is_meant(pattern, prefix, &key) || is_listed_at_home(pattern))
+            {
+                return true;
+            }
+        }
+        false
     }
 }
 
@@ -112,13 +130,21 @@ pub fn is_listed(patterns: &[String], prefix: &str, table: &str) -> bool {
     let name = local(table).to_lowercase();
     let bare = name.strip_prefix(&prefix.to_lowercase());
     let spellings = [&table.to_lowercase(), &name, bare.unwrap_or(&name)];
-    // The tables of the connection's own schema are named without it.
-    let patterns = patterns.iter().map(|pattern| pattern.to_lowercase());
-    let mut patterns = patterns.map(|pattern| match pattern.strip_prefix("public.") {
-        Some(rest) if !table.contains('.') => rest.to_owned(),
-        _ => pattern,
-    });
-    patterns.any(|pattern| spellings.iter().any(|name| matches(&pattern, name)))
+    patterns.iter().any(|pattern| {
+        let pattern = pattern.to_lowercase();
+        // The tables of the connection's own schema are named without it.
+        let pattern = match pattern.strip_prefix("public.") {
+            Some(rest) if !table.contains('.') => rest,
+            _ => pattern.as_str(),
+        };
+        spellings.iter().any(|name| matches(pattern, name))
+    })
+}
+
+/// Returns a table's name in lower case, without its schema and the lower-case `prefix`. Returns
+/// `None` if it lacks the prefix.
+fn without_prefix(table: &str, prefix: &str) -> Option<String> {
+    local(table).to_lowercase().strip_prefix(prefix).map(str::to_owned)
 }
 
 /// Removes the schema from a name.
@@ -131,8 +157,14 @@ fn matches(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
     let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
     let inner = name.strip_prefix(start).and_then(|name| name.strip_suffix(end));
-    let Some(inner) = inner else { return false };
-    middle.split('*').try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)).is_some()
+    let Some(mut unmatched) = inner else { return false };
+
+    // The texts between the stars must follow each other. The earliest match leaves the most room.
+    for part in middle.split('*') {
+        let Some((_, after)) = unmatched.split_once(part) else { return false };
+        unmatched = after;
+    }
+    true
 }
 
 #[cfg(test)]

@@ -39,22 +39,28 @@ impl Tables {
     #[must_use]
     pub fn pair(declared: &[Name<'_>], existing: &[&str], case: Case) -> Self {
         let pairing = Pairing::new(declared, existing, case);
-        let renames =
-            pairing.pending.iter().filter_map(|at| pairing.rename(*at, declared, existing));
-        let new_names: HashMap<usize, &str> = (pairing.requested.iter().zip(declared))
-            .filter_map(|(old, new)| Some(((*old)?, new.name)))
-            .collect();
+
+        // For each existing table that a `rename_from` names, the name that is wanted for it.
+        let mut new_names: HashMap<usize, &str> = HashMap::new();
+        for (requested, table) in pairing.requested.iter().zip(declared) {
+            if let Some(position) = *requested {
+                new_names.insert(position, table.name);
+            }
+        }
         let undeclared =
             pairing.undeclared(existing.len()).into_iter().map(|position| Undeclared {
                 position,
                 name: existing[position].to_owned(),
                 new_name: new_names.get(&position).map(|name| (*name).to_owned()),
             });
+
         let swapped = cycles(declared, case).into_iter().flatten();
-        let own = |table: &Name<'_>| (table.name.to_owned(), table.renamed_from.map(str::to_owned));
+        let owned_names = declared
+            .iter()
+            .map(|table| (table.name.to_owned(), table.renamed_from.map(str::to_owned)));
         Self {
-            declared: declared.iter().map(own).collect(),
-            renames: renames.collect(),
+            declared: owned_names.collect(),
+            renames: pairing.renames(&pairing.pending, declared, existing),
             undeclared: undeclared.collect(),
             swapped: swapped.map(|at| declared[at].name.to_owned()).collect(),
             sources: pairing.sources,
@@ -96,26 +102,23 @@ impl Tables {
         kept: &mut Vec<Kept>,
         conflicts: &mut Vec<Conflict>,
     ) -> Vec<usize> {
+        let declared = self.declared.iter().map(|(name, old)| Name::new(name, old.as_ref()));
+        let undeclared = self.undeclared.iter().map(|table| &*table.name);
+        let scope = Scope::new(naming, options, declared, undeclared);
+
         let mut dropped = Vec::new();
-        let names = self.undeclared.iter().map(|table| &*table.name);
-        let scope = Scope::new(
-            naming,
-            options,
-            self.declared.iter().map(|(name, old)| Name::new(name, old.as_ref())),
-            names,
-        );
         for undeclared in &self.undeclared {
             if !is_managed(undeclared.position) || is_ours(&undeclared.name) {
                 continue;
             }
             let table = undeclared.name.clone();
-            let blocked = undeclared.new_name.as_ref().map(|new| {
+            let blocked_rename = undeclared.new_name.as_ref().map(|new| {
                 format!(
                     "it can't be renamed to `{new}`, which exists: drop or rename one of the two \
                      tables, or remove the `rename_from`"
                 )
             });
-            match (scope.fate(&table), blocked) {
+            match (scope.fate(&table), blocked_rename) {
                 (Fate::Ignored, None) => {}
                 (Fate::Dropped, None) => dropped.push(undeclared.position),
                 (Fate::Dropped, Some(message)) => conflicts.push(Conflict { table, message }),

@@ -3,7 +3,7 @@
 use super::conversion::{differ, rounded, shown};
 use super::counts::{self, Rows};
 use super::table::Pair;
-use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
+use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, same_name};
 use crate::mysql::sql::{identifier, string};
 use crate::plan::wording::CHANGED;
 use crate::plan::{Allow, AtStake, Cause, Change, Edit, Object, Risk};
@@ -11,29 +11,35 @@ use crate::plan::{Allow, AtStake, Cause, Change, Edit, Object, Risk};
 /// Returns the change that fills a column from its expression or counter, if rows can block it.
 /// `actual` is `None` for a new column.
 pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>) -> Option<Change> {
-    let rows = match actual {
-        None if desired.auto_increment => beyond_counter(pair, &desired.ty)?,
-        _ => {
-            let value = format!("({})", evaluated_expression(pair, desired, actual)?);
-            let mut condition = exceeds(&value, &desired.ty);
-            if let Some(charset) = desired.charset.as_ref().filter(|charset| *charset != "utf8mb4")
-            {
-                let stored = format!("CONVERT({value} USING {charset})");
-                condition += &format!(" OR {}", differ(&stored, &value, &desired.ty));
-            }
-            if !desired.nullable {
-                condition = format!("{value} IS NULL OR {condition}");
-            }
-            pair.count(&counts::matching(pair, &condition, Cause::Computed)?)
-        }
+    let rows = if actual.is_none() && desired.auto_increment {
+        beyond_counter(pair, &desired.ty)?
+    } else {
+        let value = format!("({})", evaluated_expression(pair, desired, actual)?);
+        pair.count(&counts::matching(pair, &is_rejected(&value, desired), Cause::Computed)?)
     };
     let object = Object::Column(&*desired.name);
     let change = Change::new(object, Edit::Verify("computed for every row".to_owned()));
     Some(Change { risk: Risk::MayFail, at_stake: Some(rows), ..change })
 }
 
+/// Returns the condition under which a column can't hold `value`: it is too large, has characters
+/// that the charset lacks, or is a forbidden `NULL`.
+fn is_rejected(value: &str, column: &Column) -> String {
+    let mut condition = exceeds(value, &column.ty);
+    if let Some(charset) = &column.charset
+        && charset != "utf8mb4"
+    {
+        let stored = format!("CONVERT({value} USING {charset})");
+        condition += &format!(" OR {}", differ(&stored, value, &column.ty));
+    }
+    if !column.nullable {
+        condition = format!("{value} IS NULL OR {condition}");
+    }
+    condition
+}
+
 /// Returns the change that counts the new values of a generated column whose expression stays.
-/// `is_redefined` says whether the statement has that expression.
+/// `is_redefined` says whether the statement defines the column again, and so repeats the expression.
 pub(super) fn recomputed(
     pair: &Pair<'_>,
     desired: &Column,
@@ -43,17 +49,24 @@ pub(super) fn recomputed(
     let expression = &actual.generated.as_ref()?.expression;
     let (value, has_new_input) = counts::future(pair, &desired.name)?;
     // The canonical form omits the charsets of texts, which can matter beyond ASCII.
-    let is_doubtful = is_redefined && (!expression.is_ascii() || expression.contains('?'));
-    if desired.generated.as_ref()?.expression != *expression || !(has_new_input || is_doubtful) {
+    let may_change_texts = is_redefined && (!expression.is_ascii() || expression.contains('?'));
+    let keeps_expression = desired.generated.as_ref()?.expression == *expression;
+    let may_change_values = has_new_input || may_change_texts;
+    if !keeps_expression || !may_change_values {
         return None;
     }
-    let mut present = identifier(pair.old_name(&actual.name));
-    // The server may have stored other digits than a query shows, or a value from another time
-    // zone, which `database::zone` counts.
-    if !is_doubtful || super::zone::is_local(&pair.actual, actual) {
-        let original = pair.original.column(pair.old_name(&actual.name))?.generated.as_ref()?;
-        present = rounded(&format!("({})", original.expression), &actual.ty);
-    }
+
+    // The present value is usually computed too, because the server may have stored other digits
+    // than a query shows, or a value from another time zone, which `live::zone` counts. But only
+    // the stored value shows the effect of the omitted charsets.
+    let old_name = pair.old_name(&actual.name);
+    let present = if may_change_texts && !super::zone::is_local(&pair.actual, actual) {
+        identifier(old_name)
+    } else {
+        let original = pair.original.column(old_name)?.generated.as_ref()?;
+        rounded(&format!("({})", original.expression), &actual.ty)
+    };
+
     let rows = Rows { condition: differ(&present, &value, &desired.ty), what: CHANGED.into() };
     let values = [shown(pair, &present, &actual.ty), shown(pair, &value, &desired.ty)];
     let object = Object::Column(&*desired.name);
@@ -73,15 +86,15 @@ fn evaluated_expression<'a>(
 ) -> Option<&'a str> {
     match (&desired.generated, &desired.default) {
         (Some(generated), _) => {
-            let mut indexed =
-                pair.desired.indexes.iter().flat_map(crate::mysql::model::Index::columns);
+            // An index stores the values of a virtual column.
+            let mut indexed = pair.desired.indexes.iter().flat_map(Index::columns);
             let is_stored =
                 generated.stored || indexed.any(|column| same_name(column, &desired.name));
-            let is_new = actual.is_none_or(|column| column.generated != desired.generated);
+            let has_new_values = actual.is_none_or(|column| column.generated != desired.generated)
+                || counts::affects_check(pair, &generated.expression);
             let is_retyped = actual.is_some_and(|column| column.ty != desired.ty);
-            let is_new = is_new || counts::affects_check(pair, &generated.expression);
-            (is_retyped || is_new && (is_stored || !desired.nullable))
-                .then_some(&*generated.expression)
+            let is_evaluated = is_retyped || (has_new_values && (is_stored || !desired.nullable));
+            if is_evaluated { Some(&*generated.expression) } else { None }
         }
         (None, Some(DefaultValue::Expression(sql))) if actual.is_none() => Some(sql),
         _ => None,
@@ -124,8 +137,10 @@ fn exceeds(value: &str, ty: &ColumnType) -> String {
 fn beyond_counter(pair: &Pair<'_>, ty: &ColumnType) -> Option<AtStake> {
     let ColumnType::Integer { kind, unsigned, .. } = ty else { return None };
     let (_, max) = kind.range(*unsigned);
+    if max > i128::from(u32::MAX) {
+        return None;
+    }
     let table = identifier(&pair.original.name);
-    (max <= u32::MAX.into()).then(|| {
-        AtStake::new(format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}"), Cause::Computed)
-    })
+    let query = format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}");
+    Some(AtStake::new(query, Cause::Computed))
 }

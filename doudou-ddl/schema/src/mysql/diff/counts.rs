@@ -59,12 +59,18 @@ impl<'a> Projection<'a> {
         value
     }
 
+    /// Like [`column`](Self::column), without the guard against circular definitions.
     fn value(&mut self, desired: &'a Column) -> Option<String> {
-        let effect = |actual| conversion::effect(actual, desired, self.pair.server);
-        let actual = self.pair.actual.column(&desired.name);
-        let effect = actual.map_or(Effect::Replaces, effect);
-        let actual = actual.filter(|_| effect != Effect::Replaces);
+        let pair = self.pair;
+        let actual = pair.actual.column(&desired.name);
+        let effect = match actual {
+            Some(actual) => conversion::effect(actual, desired, pair.server),
+            None => Effect::Replaces,
+        };
         self.retyped |= effect != Effect::Unchanged;
+        // A column that is dropped and added again gets the values of a new one.
+        let actual = if effect == Effect::Replaces { None } else { actual };
+
         if let Some(generated) = &desired.generated {
             let value = self.expression(&generated.expression)?;
             self.converted |= actual.is_none_or(|actual| actual.generated != desired.generated);
@@ -74,30 +80,10 @@ impl<'a> Projection<'a> {
             self.converted = true;
             return self.initial(desired);
         };
-        let stored = identifier(self.pair.old_name(&actual.name));
-        let mut value = match (effect, &desired.ty) {
-            (Effect::Inexact | Effect::Narrows, _) => {
-                let conversion = conversion::convert(self.pair, actual, desired);
-                collated(&conversion.choose(&stored, &conversion.value, "NULL"), desired)
-            }
-            (_, ColumnType::Integer { width, zerofill, .. })
-                if changes_padding(actual, desired) =>
-            {
-                self.retyped = true;
-                match width.filter(|_| *zerofill) {
-                    Some(width) => {
-                        format!("LPAD({stored} + 0, GREATEST({width}, LENGTH({stored} + 0)), '0')")
-                    }
-                    None => format!("({stored} + 0)"),
-                }
-            }
-            (Effect::Unchanged, _) | (_, ColumnType::Integer { .. }) => stored.clone(),
-            // The same value may have another text: 1.5 and 1.50.
-            (_, ty) => rounded(&stored, ty),
-        };
-        self.converted |= matches!(effect, Effect::Inexact | Effect::Narrows);
-        let unfilled = value.clone();
-        // NULLs in an AUTO_INCREMENT column get distinct numbers.
+
+        let in_new_type = self.in_new_type(actual, desired, effect);
+        let mut value = in_new_type.clone();
+        // The type's zero replaces NULL, except that an AUTO_INCREMENT column gets distinct numbers.
         if actual.nullable
             && !desired.nullable
             && !desired.auto_increment
@@ -108,8 +94,35 @@ impl<'a> Projection<'a> {
         if actual.collation != desired.collation {
             value = collated(&value, desired);
         }
-        self.converted |= value != unfilled;
+        self.converted |= value != in_new_type;
         Some(value)
+    }
+
+    /// Returns the stored value of a column, converted to its desired type.
+    fn in_new_type(&mut self, actual: &Column, desired: &Column, effect: Effect) -> String {
+        let stored = identifier(self.pair.old_name(&actual.name));
+        if matches!(effect, Effect::Inexact | Effect::Narrows) {
+            self.converted = true;
+            // An invalid value becomes NULL here. The change of the column counts those rows.
+            let conversion = conversion::convert(self.pair, actual, desired);
+            return collated(&conversion.choose(&stored, &conversion.value, "NULL"), desired);
+        }
+
+        match &desired.ty {
+            ColumnType::Integer { width, zerofill, .. } if changes_padding(actual, desired) => {
+                self.retyped = true;
+                match width {
+                    Some(width) if *zerofill => {
+                        format!("LPAD({stored} + 0, GREATEST({width}, LENGTH({stored} + 0)), '0')")
+                    }
+                    _ => format!("({stored} + 0)"),
+                }
+            }
+            ColumnType::Integer { .. } => stored,
+            _ if effect == Effect::Unchanged => stored,
+            // The same value may have another text: 1.5 and 1.50.
+            ty => rounded(&stored, ty),
+        }
     }
 
     /// Returns the value that existing rows get for a new column.
@@ -126,6 +139,7 @@ impl<'a> Projection<'a> {
         Some(collated(&format!("({value})"), column))
     }
 
+    /// Returns an expression with each column replaced by its future value.
     fn expression(&mut self, canonical: &str) -> Option<String> {
         // Evaluating it would advance the sequence.
         if canonical.contains("nextval(") || canonical.contains("next value for") {
@@ -176,6 +190,7 @@ impl<'a> Projection<'a> {
         )
     }
 
+    /// Describes the counted rows, and mentions the new column on which the count depends, if any.
     fn describe(&self, rows: impl Into<Cause>) -> Cause {
         match self.new_column {
             Some(name) => Cause::after_adding(rows, name),
@@ -225,6 +240,7 @@ fn aliased(values: &[String]) -> String {
     values.collect::<Vec<_>>().join(", ")
 }
 
+/// Joins one term for each of the aliases `k0`, `k1`, … that [`aliased`] gives `count` values.
 fn for_keys(count: usize, separator: &str, term: impl Fn(usize) -> String) -> String {
     (0..count).map(term).collect::<Vec<_>>().join(separator)
 }
@@ -243,7 +259,7 @@ pub(super) fn affects_check(pair: &Pair<'_>, expression: &str) -> bool {
     projection.expression(expression).is_some() && projection.converted
 }
 
-/// Returns the future value of a column, and whether the plan changes what it is made from.
+/// Returns the future value of a column, and whether the plan converts or retypes any of its inputs.
 pub(super) fn future(pair: &Pair<'_>, column: &str) -> Option<(String, bool)> {
     let mut projection = Projection::new(pair);
     let value = projection.column(column)?;
@@ -294,9 +310,22 @@ pub(super) enum Parent<'a> {
 
 /// Whether a new type gives the two sides of a key other bytes for the same value. InnoDB compares
 /// those bytes, so it would find no parent although a query does.
-fn parts_sides(child: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> bool {
+fn sides_diverge(child: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> bool {
+    key.columns.iter().zip(&key.references).any(|(own, referenced)| {
+        // `None` if one of the two columns is missing.
+        let differ_in = |child: &Table, parent: &Table| {
+            Some(store_other_bytes(child.column(own)?, parent.column(referenced)?))
+        };
+        differ_in(&child.desired, &parent.desired) == Some(true)
+            && differ_in(&child.actual, &parent.actual) == Some(false)
+    })
+}
+
+/// Whether two columns store the same value as bytes that InnoDB doesn't take for equal.
+fn store_other_bytes(one: &Column, other: &Column) -> bool {
     use ColumnType as T;
-    let differ = |one: &Column, other: &Column| match (&one.ty, &other.ty) {
+    match (&one.ty, &other.ty) {
+        // An enum is stored as the position of its label.
         (T::Enum(one), T::Enum(other)) => !one.starts_with(other) && !other.starts_with(one),
         (T::Decimal { .. } | T::DateTime(_) | T::Timestamp(_) | T::Time(_), _) => {
             one.ty != other.ty
@@ -307,14 +336,7 @@ fn parts_sides(child: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> bool {
             one.ty != other.ty && (collation.contains("_0900_") || collation.contains("nopad"))
         }
         _ => false,
-    };
-    key.columns.iter().zip(&key.references).any(|(own, referenced)| {
-        let in_tables = |child: &Table, parent: &Table| {
-            Some(differ(child.column(own)?, parent.column(referenced)?))
-        };
-        in_tables(&child.desired, &parent.desired) == Some(true)
-            && in_tables(&child.actual, &parent.actual) == Some(false)
-    })
+    }
 }
 
 /// Counts the rows that will have no parent row.
@@ -322,38 +344,46 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
     let mut projection = Projection::new(pair);
     let keys = projection.columns(&key.columns)?;
     let mut what = format!("rows without a parent row in `{}`", key.table);
+
+    // `None` if no row will find a parent.
     let parents = match parent {
-        Parent::Existing(parent) if parts_sides(pair, key, parent) => {
+        Parent::Existing(parent) if sides_diverge(pair, key, parent) => {
             what += " until both sides have the same type";
             None
         }
         Parent::New => None,
-        Parent::Existing(parent) => {
-            let mut projection = Projection::new(parent);
-            let values = aliased(&projection.columns(&key.references)?);
-            // Converted values have no index. DISTINCT makes the server build a temporary one.
-            let distinct =
-                if projection.converted || projection.retyped { "DISTINCT " } else { "" };
-            Some(format!("{distinct}{values} FROM {}", identifier(&parent.original.name)))
-        }
-        Parent::External => {
-            let values: Vec<_> = key.references.iter().map(|name| identifier(name)).collect();
-            let database =
-                key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
-            Some(format!("{} FROM {database}{}", aliased(&values), identifier(&key.table)))
-        }
+        Parent::Existing(parent) => Some(select_future_parents(parent, key)?),
+        Parent::External => Some(select_external_parents(key)),
     };
+
+    // A row with NULL in any of the key's columns needs no parent.
     let children =
         format!("(SELECT {} FROM {}) AS c", aliased(&keys), identifier(&pair.original.name));
     let not_null = for_keys(keys.len(), " AND ", |n| format!("c.k{n} IS NOT NULL"));
     let query = match parents {
         None => format!("SELECT COUNT(*) FROM {children} WHERE {not_null}"),
         Some(parents) => format!(
-            "SELECT COUNT(*) FROM {children} LEFT JOIN (SELECT {parents}) AS p ON {} \
+            "SELECT COUNT(*) FROM {children} LEFT JOIN ({parents}) AS p ON {} \
              WHERE {not_null} AND p.k0 IS NULL",
             for_keys(keys.len(), " AND ", |n| format!("c.k{n} = p.k{n}")),
         ),
     };
     let what = projection.describe(&what);
     Some(AtStake::new(query, what))
+}
+
+/// Returns the query for the future values of the columns that a key references in `parent`.
+fn select_future_parents(parent: &Pair<'_>, key: &ForeignKey) -> Option<String> {
+    let mut projection = Projection::new(parent);
+    let values = aliased(&projection.columns(&key.references)?);
+    // Converted values have no index. DISTINCT makes the server build a temporary one.
+    let distinct = if projection.converted || projection.retyped { "DISTINCT " } else { "" };
+    Some(format!("SELECT {distinct}{values} FROM {}", identifier(&parent.original.name)))
+}
+
+/// Returns the query for the values of the columns that a key references in an undeclared table.
+fn select_external_parents(key: &ForeignKey) -> String {
+    let values: Vec<_> = key.references.iter().map(|name| identifier(name)).collect();
+    let database = key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
+    format!("SELECT {} FROM {database}{}", aliased(&values), identifier(&key.table))
 }

@@ -41,13 +41,17 @@ impl<'a> Dropped<'a> {
     pub(super) fn into_statements(mut self) -> Vec<Statement> {
         let mut statements = Vec::new();
         let mut left: BTreeSet<usize> = (0..self.tables.len()).collect();
+        // A table is ready once no other remaining table references it.
         let mut ready = left.clone();
         ready.retain(|at| !self.children.contains_key(&*self.tables[*at].name));
+
         while let Some(at) = ready.pop_first().or_else(|| left.first().copied()) {
             let table = self.tables[at];
             // Keys remain only if no table was ready. Dropping them breaks the cycle.
             statements.extend(self.drop_keys_to(&table.name));
             statements.push(drop_table(table));
+
+            // Its keys are gone with it, which may make its parents ready.
             left.remove(&at);
             self.children.remove(&*table.name);
             for key in &table.foreign_keys {

@@ -29,14 +29,16 @@ pub(super) struct KeyMoves {
 
 impl KeyMoves {
     pub(super) fn drops_and_adds(&self) -> bool {
-        self.early.len() + self.inline.len() > 0 && self.add.len() + self.late.len() > 0
+        let drops = !self.early.is_empty() || !self.inline.is_empty();
+        let adds = !self.add.is_empty() || !self.late.is_empty();
+        drops && adds
     }
 }
 
 /// Returns the moves of each declared table, by its name.
 pub(super) fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
     let planner = KeyPlanner::new(tables);
-    let mut all = BTreeMap::new();
+    let mut by_table = BTreeMap::new();
     for entry in tables {
         let moves = match entry {
             TablePlan::Existing(pair, delta) => planner.of_existing(entry, pair, delta),
@@ -46,9 +48,9 @@ pub(super) fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> 
                 KeyMoves { add, ..KeyMoves::default() }
             }
         };
-        all.insert(entry.desired().name.clone(), moves);
+        by_table.insert(entry.desired().name.clone(), moves);
     }
-    all
+    by_table
 }
 
 /// The facts about all tables on which the moves of one depend.
@@ -90,49 +92,52 @@ impl<'a> KeyPlanner<'a> {
         }
     }
 
+    /// Returns the moves of a table that exists already. Its keys are paired by their names.
     fn of_existing(&self, entry: &TablePlan<'_>, pair: &Pair<'_>, delta: &Delta) -> KeyMoves {
         let Pair { desired, actual, .. } = pair;
-        let mut moves = KeyMoves::default();
-        let new_keys =
-            || desired.foreign_keys.iter().filter(|key| actual.foreign_key(&key.name).is_none());
-        let gone_keys =
-            || actual.foreign_keys.iter().filter(|key| desired.foreign_key(&key.name).is_none());
+        let mut new_keys: Vec<&ForeignKey> = desired.foreign_keys.iter().collect();
+        new_keys.retain(|key| actual.foreign_key(&key.name).is_none());
+        let mut gone_keys: Vec<&ForeignKey> = actual.foreign_keys.iter().collect();
+        gone_keys.retain(|key| desired.foreign_key(&key.name).is_none());
 
+        let mut moves = KeyMoves::default();
         for old in &actual.foreign_keys {
-            let drop = |edit, follows_rename| {
-                drop_key(old).with(Change { follows_rename, ..Change::new(object(old), edit) })
+            let Some(new) = desired.foreign_key(&old.name) else {
+                let is_renamed = new_keys.iter().any(|new| self.has_held(pair, old, new));
+                let change = Change::new(object(old), Edit::Drop(describe(old)));
+                let clause = drop_key(old).with(Change { follows_rename: is_renamed, ..change });
+                if self.goes_early(pair, delta, old, is_renamed) {
+                    moves.early.push(clause);
+                } else {
+                    moves.inline.push(clause);
+                }
+                continue;
             };
-            match desired.foreign_key(&old.name) {
-                Some(new) if !same_foreign_key(new, old) => {
-                    moves.early.push(drop(Edit::Suspend(Some([old, new].map(describe))), false));
-                    let change = Change {
-                        edit: Edit::Restore(Some(describe(new))),
-                        ..self.counted(pair, new)
-                    };
-                    moves.add.push((as_declared(entry, new), Some(change)));
-                }
-                Some(new) if uses_any(&self.touched, &desired.name, old) => {
-                    let has_held = self.has_held(pair, old, new);
-                    moves.early.push(drop(Edit::Suspend(None), has_held));
-                    let change = if has_held { renamed(new) } else { self.counted(pair, new) };
-                    let change = Change { edit: Edit::Restore(None), ..change };
-                    moves.late.push(add_key(&as_declared(entry, new), Some(change)));
-                }
-                Some(_) => {}
-                None => {
-                    let is_renamed = new_keys().any(|new| self.has_held(pair, old, new));
-                    let clause = drop(Edit::Drop(describe(old)), is_renamed);
-                    if self.goes_early(pair, delta, old, is_renamed) {
-                        moves.early.push(clause);
-                    } else {
-                        moves.inline.push(clause);
-                    }
-                }
+
+            if !same_foreign_key(new, old) {
+                // The key gets another definition under the same name.
+                let suspend = Edit::Suspend(Some([describe(old), describe(new)]));
+                moves.early.push(drop_key(old).with(Change::new(object(old), suspend)));
+
+                let edit = Edit::Restore(Some(describe(new)));
+                let change = Change { edit, ..self.counted(pair, new) };
+                moves.add.push((as_declared(entry, new), Some(change)));
+            } else if uses_any(&self.touched, &desired.name, old) {
+                // The key stays as it is, but must be absent while its columns change on either side.
+                let has_held = self.has_held(pair, old, new);
+                let suspend = Change::new(object(old), Edit::Suspend(None));
+                moves
+                    .early
+                    .push(drop_key(old).with(Change { follows_rename: has_held, ..suspend }));
+
+                let change = if has_held { renamed(new) } else { self.counted(pair, new) };
+                let change = Change { edit: Edit::Restore(None), ..change };
+                moves.late.push(add_key(&as_declared(entry, new), Some(change)));
             }
         }
 
-        for new in new_keys() {
-            let is_renamed = gone_keys().any(|old| self.has_held(pair, old, new));
+        for new in new_keys {
+            let is_renamed = gone_keys.iter().any(|old| self.has_held(pair, old, new));
             let change = if is_renamed { renamed(new) } else { self.counted(pair, new) };
             moves.add.push((as_declared(entry, new), Some(change)));
         }
@@ -160,15 +165,16 @@ impl<'a> KeyPlanner<'a> {
         } else {
             self.changing.contains(&*key.table)
         };
-        may_lose_index
-            || uses_any(&self.touched, &pair.desired.name, key)
-            || pair.desired.options.engine != pair.actual.options.engine
-            || self.declared_names.contains(&key.name.to_lowercase())
+        let has_touched_column = uses_any(&self.touched, &pair.desired.name, key);
+        let changes_engine = pair.desired.options.engine != pair.actual.options.engine;
+        // Names are unique in the database, so another table's key can take this one only afterwards.
+        let name_is_needed = self.declared_names.contains(&key.name.to_lowercase());
+        may_lose_index || has_touched_column || changes_engine || name_is_needed
     }
 
     /// Returns the addition of a key, with the query for the rows that would violate it.
     fn counted(&self, pair: &Pair<'_>, key: &ForeignKey) -> Change {
-        let parent = self.parents.get(&*key.table).filter(|_| key.database.is_none());
+        let parent = if key.database.is_none() { self.parents.get(&*key.table) } else { None };
         let at_stake = orphans(pair, key, parent.copied().unwrap_or(Parent::External));
         Change { at_stake, ..added(key) }
     }
@@ -184,7 +190,7 @@ fn added(key: &ForeignKey) -> Change {
     Change { risk: Risk::MayFail, ..Change::new(object(key), Edit::Add(describe(key))) }
 }
 
-/// Returns the addition of a key that has held under other names.
+/// Returns the addition of a key that the rows satisfy already, because only names change.
 fn renamed(key: &ForeignKey) -> Change {
     Change { follows_rename: true, risk: Risk::Safe, ..added(key) }
 }
@@ -231,14 +237,16 @@ pub(super) fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, Str
 /// Whether the only changes are renames to unused names. Only then can the server rename foreign
 /// key columns.
 fn renames_alone(pair: &Pair<'_>, delta: &Delta) -> bool {
-    let trade =
-        |rename: &Rename| pair.renames.iter().any(|other| same_name(&other.from, &rename.to));
-    let keys = &pair.desired.foreign_keys;
     // MySQL copies a table that has checks in order to rename a column.
     let copies = !pair.server.is_mariadb() && !pair.actual.checks.is_empty();
+    // Each rename has one clause.
+    let has_other_clauses = delta.clauses.len() > pair.renames.len();
+    let takes_used_name =
+        |rename: &Rename| pair.renames.iter().any(|other| same_name(&other.from, &rename.to));
+    let keys = &pair.desired.foreign_keys;
     !copies
-        && delta.clauses.len() <= pair.renames.len()
-        && !pair.renames.iter().any(trade)
+        && !has_other_clauses
+        && !pair.renames.iter().any(takes_used_name)
         && keys.iter().all(|key| pair.actual.foreign_key(&key.name).is_some())
 }
 

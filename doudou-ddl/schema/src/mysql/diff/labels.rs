@@ -20,56 +20,67 @@ fn pending<'a>(pair: &'a Pair<'_>, from: &Column, to: &Column) -> Vec<&'a (Strin
 /// Returns SQL for a column's value with the new labels.
 pub(super) fn renamed_value(pair: &Pair<'_>, from: &Column, to: &Column) -> String {
     let name = identifier(pair.old_name(&from.name));
-    pending(pair, from, to).iter().fold(name.clone(), |rest, (old, new)| {
-        format!("IF({name} = {}, {}, {rest})", string(old), string(new))
-    })
+    let mut value = name.clone();
+    for (old, new) in pending(pair, from, to) {
+        value = format!("IF({name} = {}, {}, {value})", string(old), string(new));
+    }
+    value
 }
 
 /// Returns the statements that precede the table's main one.
 pub(super) fn statements(pair: &Pair<'_>) -> Vec<Statement> {
-    let table = &pair.desired.name;
-    let touched = pair.original.columns.iter().filter(|column| column.on_update.is_some());
-    let keep_times: String =
-        touched.map(|column| format!(", {0} = {0}", identifier(&column.name))).collect();
     let mut statements = Vec::new();
     for desired in &pair.desired.columns {
         let Some(stored) = pair.original.column(pair.old_name(&desired.name)) else { continue };
         let ColumnType::Enum(mut labels) = stored.ty.clone() else { continue };
         let change = |edit| Change::new(Object::Column(&desired.name), edit);
         let ignores_case = stored.collation.as_ref().is_some_and(|name| name.ends_with("_ci"));
+
         for (old, new) in pending(pair, stored, desired) {
-            // The main statement converts a label that the collation takes for the same.
+            // If the collation treats the two labels as equal, the main statement converts the rows.
             if ignores_case && same_name(old, new) {
                 continue;
             }
+
             if !labels.contains(new) {
                 labels.push(new.clone());
-                let both = Column { ty: ColumnType::Enum(labels.clone()), ..stored.clone() };
-                let both =
-                    sql::column_def(&both, own_check(pair.original, &stored.name), "", pair.server);
-                let clause =
-                    Clause::new(Group::Column, sql::clause(|alter| alter.modify_column(both)));
-                statements.extend(alter(
-                    table,
-                    vec![clause.with(change(Edit::Step(format!("new variant `{new}`"))))],
-                ));
+                let addition = change(Edit::Step(format!("new variant `{new}`")));
+                let clause = set_labels(pair, stored, &labels).with(addition);
+                statements.extend(alter(&pair.desired.name, vec![clause]));
             }
-            let name = identifier(&stored.name);
+
+            let relabel = change(Edit::Relabel { from: old.clone(), to: new.clone() });
             statements.push(Statement {
-                table: table.clone(),
-                sql: format!(
-                    "UPDATE {} SET {name} = {}{keep_times} WHERE {name} = {}",
-                    identifier(table),
-                    string(new),
-                    string(old)
-                ),
-                changes: vec![Change {
-                    risk: Risk::Rebuild,
-                    ..change(Edit::Relabel { from: old.clone(), to: new.clone() })
-                }],
+                table: pair.desired.name.clone(),
+                sql: update_rows(pair, stored, old, new),
+                changes: vec![Change { risk: Risk::Rebuild, ..relabel }],
                 ..Statement::default()
             });
         }
     }
     statements
+}
+
+/// Returns the clause that gives an enum column these labels, and changes nothing else.
+fn set_labels(pair: &Pair<'_>, stored: &Column, labels: &[String]) -> Clause {
+    let column = Column { ty: ColumnType::Enum(labels.to_vec()), ..stored.clone() };
+    let check = own_check(pair.original, &stored.name);
+    let definition = sql::column_def(&column, check, "", pair.server);
+    Clause::new(Group::Column, sql::clause(|alter| alter.modify_column(definition)))
+}
+
+/// Returns the `UPDATE` that replaces the label `old` by `new`.
+fn update_rows(pair: &Pair<'_>, stored: &Column, old: &str, new: &str) -> String {
+    // Assigning an `ON UPDATE` column to itself keeps the server from setting it to the current time.
+    let stamped = pair.original.columns.iter().filter(|column| column.on_update.is_some());
+    let keep_times: String =
+        stamped.map(|column| format!(", {0} = {0}", identifier(&column.name))).collect();
+
+    let name = identifier(&stored.name);
+    format!(
+        "UPDATE {} SET {name} = {}{keep_times} WHERE {name} = {}",
+        identifier(&pair.desired.name),
+        string(new),
+        string(old)
+    )
 }

@@ -1,6 +1,6 @@
 //! Predicts how the server makes a change, by InnoDB's rules for online DDL.
 //!
-//! `database::online` asks the server instead, if the account may create a table.
+//! `live::online` asks the server instead, if the account may create a table.
 
 use crate::mysql::model::{Column, Index, IndexKind, Server, Table};
 use crate::mysql::sql::default_sql;
@@ -32,68 +32,80 @@ impl Method {
     ) -> Self {
         let [old, new] = tables;
         let mut method = Self::Definition;
-        let mut changes_layout = false;
-        // MySQL adds or drops a column instantly only beside other instant changes.
+        let mut adds_or_drops_column = false;
+        // Whether a type changes, or any other object than a column.
         let mut is_mixed = false;
         for change in changes {
-            is_mixed |= !matches!(change.object, Object::Column(_));
-            let unless_safe =
-                |method| if change.risk == Risk::Safe { Self::Definition } else { method };
-            method = method.max(match change.object() {
-                Object::Column(name) => {
-                    is_mixed |= (old.column(name).zip(new.column(name)))
-                        .is_some_and(|(before, after)| before.ty != after.ty);
-                    changes_layout |= change.sign() != Sign::Change;
-                    Self::of_column(change, name, tables, server)
-                }
-                Object::ForeignKey(_) => Self::Definition,
-                Object::Index(name) if !new.index(name).is_some_and(is_special) => {
-                    unless_safe(Self::Scan)
-                }
-                Object::RowFormat => unless_safe(Self::Rebuild),
-                Object::Table
-                | Object::PrimaryKey
-                | Object::Index(_)
-                | Object::FullText
-                | Object::Check(_)
-                | Object::Exclusion(_)
-                | Object::Engine
-                | Object::Charset
-                | Object::Option
-                | Object::Comment(_)
-                | Object::Partitions
-                | Object::Parent
-                | Object::Placement
-                | Object::Schema(_)
-                | Object::Type(_)
-                | Object::Sequence(_)
-                | Object::Rows
-                | Object::Columns
-                | Object::Constraints
-                | Object::Attached(_) => unless_safe(Self::Copy),
-            });
+            method = method.max(Self::of_change(change, tables, server));
+            if let Object::Column(name) = change.object() {
+                adds_or_drops_column |= change.sign() != Sign::Change;
+                is_mixed |= changes_type(name, old, new);
+            } else {
+                is_mixed = true;
+            }
         }
-        let rebuilds_online = !old.indexes.iter().any(is_special);
-        let is_instant = rebuilds_online
-            && (server.mariadb(10, 4, 0)
-                || server.mysql(8, 0, 29) && method == Self::Definition && !is_mixed)
-            && old.options.row_format.as_deref() != Some("COMPRESSED");
-        if changes_layout && !is_instant {
+
+        // MySQL adds or drops a column instantly only beside other instant changes.
+        let has_instant_columns = server.mariadb(10, 4, 0)
+            || (server.mysql(8, 0, 29) && method == Self::Definition && !is_mixed);
+        let has_special_index = old.indexes.iter().any(is_special);
+        let is_compressed = old.options.row_format.as_deref() == Some("COMPRESSED");
+        let is_instant = has_instant_columns && !has_special_index && !is_compressed;
+        if adds_or_drops_column && !is_instant {
             method = method.max(Self::Rebuild);
         }
-        let copies = old.options.engine.as_deref() != Some("InnoDB")
-            || old.primary_key.is_some() && new.primary_key.is_none()
-            || method == Self::Rebuild && !rebuilds_online;
-        if copies { Self::Copy } else { method }
+
+        let is_innodb = old.options.engine.as_deref() == Some("InnoDB");
+        let loses_primary_key = old.primary_key.is_some() && new.primary_key.is_none();
+        // A table with a full-text or spatial index can't be rebuilt while writes continue.
+        let rebuild_blocks = method == Self::Rebuild && has_special_index;
+        if !is_innodb || loses_primary_key || rebuild_blocks { Self::Copy } else { method }
+    }
+
+    /// Returns the method that one change needs by itself.
+    fn of_change(change: &Change, [old, new]: [&Table; 2], server: &Server) -> Self {
+        let unless_safe =
+            |method| if change.risk == Risk::Safe { Self::Definition } else { method };
+        match change.object() {
+            Object::Column(name) => Self::of_column(change, name, [old, new], server),
+            Object::ForeignKey(_) => Self::Definition,
+            Object::Index(name) if !new.index(name).is_some_and(is_special) => {
+                unless_safe(Self::Scan)
+            }
+            Object::RowFormat => unless_safe(Self::Rebuild),
+            Object::Table
+            | Object::PrimaryKey
+            | Object::Index(_)
+            | Object::FullText
+            | Object::Check(_)
+            | Object::Exclusion(_)
+            | Object::Engine
+            | Object::Charset
+            | Object::Option
+            | Object::Comment(_)
+            | Object::Partitions
+            | Object::Parent
+            | Object::Placement
+            | Object::Schema(_)
+            | Object::Type(_)
+            | Object::Sequence(_)
+            | Object::Rows
+            | Object::Columns
+            | Object::Constraints
+            | Object::Attached(_) => unless_safe(Self::Copy),
+        }
     }
 
     fn of_column(change: &Change, name: &str, [old, new]: [&Table; 2], server: &Server) -> Self {
+        // Whether a dropped or added column needs a rebuild depends on the whole statement.
         let Some(after) = new.column(name) else { return Self::Definition };
         let former = after.renamed_from.as_ref().and_then(|name| old.column(name));
-        let Some(before) = old.column(name).or(former).filter(|_| change.sign() != Sign::Add)
-        else {
+        let is_added = change.sign() == Sign::Add;
+        let before = if is_added { None } else { old.column(name).or(former) };
+        let Some(before) = before else {
             return if is_computed(after, server) { Self::Copy } else { Self::Definition };
         };
+
         let keeps_values = before.ty == after.ty
             && before.collation == after.collation
             && before.generated == after.generated
@@ -105,6 +117,13 @@ impl Method {
             Risk::MayFail if keeps_values && before.nullable != after.nullable => Self::Rebuild,
             Risk::Rebuild | Risk::MayFail | Risk::LosesData => Self::Copy,
         }
+    }
+}
+
+fn changes_type(column: &str, old: &Table, new: &Table) -> bool {
+    match (old.column(column), new.column(column)) {
+        (Some(before), Some(after)) => before.ty != after.ty,
+        _ => false,
     }
 }
 

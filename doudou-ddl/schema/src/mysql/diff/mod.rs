@@ -88,6 +88,7 @@ pub fn diff_completed(
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
     let mut conflicts = conflicts(declared, actual, server);
+
     let understood = by_name(understood);
     let spellings = Spellings::new(declared.iter().map(|table| &**table), server, options);
     let to_canonical = |declared: &Cow<'_, Table>| {
@@ -100,6 +101,7 @@ pub fn diff_completed(
     };
     let desired = parallel::map(declared, to_canonical);
     let actual = parallel::map(&actual.tables, |table| spellings.canonical(table));
+
     let plan = order::plan(declared, desired, &actual, server, options, &mut conflicts);
     parallel::discard(actual);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }
@@ -109,19 +111,23 @@ pub fn diff_completed(
 fn keep_renames(table: &mut Table, declared: &Table) {
     table.renamed_from.clone_from(&declared.renamed_from);
     for column in &mut table.columns {
-        let declared = declared.column(&column.name).and_then(|column| column.renamed_from.clone());
-        column.renamed_from = declared;
+        let field = declared.column(&column.name);
+        column.renamed_from = field.and_then(|field| field.renamed_from.clone());
     }
 }
 
+/// Returns the conflicts of the declarations themselves: features that the server doesn't support,
+/// and names that another declared table or a view has.
 fn conflicts(declared: &[Cow<'_, Table>], actual: &Schema, server: &Server) -> Vec<Conflict> {
     let mut conflicts = Vec::new();
     let mut names = HashMap::new();
     let views: BTreeSet<_> = actual.views.iter().map(|view| server.table_key(view)).collect();
     let checked = parallel::map(declared, |table| (table, unsupported(table, server)));
     for (table, problems) in checked {
-        let problems = problems.into_iter();
-        conflicts.extend(problems.map(|one| Conflict { table: one.table, message: one.message }));
+        for problem in problems {
+            conflicts.push(Conflict { table: problem.table, message: problem.message });
+        }
+
         let key = server.table_key(&table.name);
         if let Some(other) = names.insert(key.clone(), &table.name) {
             let message = format!("`{other}` is the same table on this server: rename one of them");

@@ -28,43 +28,55 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
     let new = &pair.desired.options;
     let old = &pair.actual.options;
     let mut clauses = Vec::new();
-    let mut push = |sql: String, quick: bool, change: Change| {
-        let clause = Clause::new(Group::Option, sql).with(change);
-        clauses.push(if quick { clause.quick() } else { clause });
-    };
-    if let Some(engine) = new.engine.as_ref().filter(|_| new.engine != old.engine) {
-        let edit = Edit::replace(old.engine.as_deref().unwrap_or("none"), engine);
-        let mut change = Change { risk: Risk::Rebuild, ..Change::new(Object::Engine, edit) };
-        if !DURABLE_ENGINES.contains(&&**engine) {
-            let what = format!("rows that {engine} may not keep").into();
-            change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
-            change.risk = Risk::LosesData;
-            change.allow = Some(Allow::DataLoss);
-        }
-        push(format!("ENGINE={engine}"), false, change);
+
+    if let Some(engine) = &new.engine
+        && new.engine != old.engine
+    {
+        clauses.push(change_engine(pair, engine));
     }
     if (&new.charset, &new.collation) != (&old.charset, &old.collation)
         && let (Some(charset), Some(collation)) = (&new.charset, &new.collation)
     {
         let edit = Edit::replace(old.collation.as_deref().unwrap_or("none"), collation);
         let sql = format!("DEFAULT CHARACTER SET {charset} COLLATE {collation}");
-        push(sql, true, Change::new(Object::Charset, edit));
+        clauses.push(metadata_clause(sql, Change::new(Object::Charset, edit)));
     }
     if new.row_format != old.row_format {
         let format = new.row_format.as_deref().unwrap_or("DEFAULT");
         let change = Change::new(Object::RowFormat, Edit::set(format.to_lowercase()));
-        push(format!("ROW_FORMAT={format}"), false, Change { risk: Risk::Rebuild, ..change });
+        clauses.push(rebuilding_clause(format!("ROW_FORMAT={format}"), change));
     }
     for sql in assignments(pair, kept) {
         let change = Change::new(Object::Option, Edit::set(sql.clone()));
-        push(sql, false, Change { risk: Risk::Rebuild, ..change });
+        clauses.push(rebuilding_clause(sql, change));
     }
     if new.comment != old.comment {
         let comment = string(&pair.declared.options.comment);
         let change = Change::new(Object::Comment(None), Edit::set(comment.clone()));
-        push(format!("COMMENT={comment}"), true, change);
+        clauses.push(metadata_clause(format!("COMMENT={comment}"), change));
     }
     clauses
+}
+
+fn metadata_clause(sql: String, change: Change) -> Clause {
+    Clause::new(Group::Option, sql).with(change).quick()
+}
+
+fn rebuilding_clause(sql: String, change: Change) -> Clause {
+    Clause::new(Group::Option, sql).with(Change { risk: Risk::Rebuild, ..change })
+}
+
+/// Returns the clause for another engine. Unless that is a durable one, all rows are at stake.
+fn change_engine(pair: &Pair<'_>, engine: &str) -> Clause {
+    let edit = Edit::replace(pair.actual.options.engine.as_deref().unwrap_or("none"), engine);
+    let mut change = Change { risk: Risk::Rebuild, ..Change::new(Object::Engine, edit) };
+    if !DURABLE_ENGINES.contains(&engine) {
+        let what = format!("rows that {engine} may not keep").into();
+        change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
+        change.risk = Risk::LosesData;
+        change.allow = Some(Allow::DataLoss);
+    }
+    Clause::new(Group::Option, format!("ENGINE={engine}")).with(change)
 }
 
 /// Returns the assignments for the differing options of [`TableOptions::more`].
@@ -79,19 +91,20 @@ fn assignments(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<String> {
             changed.push(sql::option(name, value));
         }
     }
+
+    // The options that only the existing table has are reset.
     for (name, _) in old.more.iter().filter(|(name, _)| value(new, name).is_none()) {
         // The canonical form omits an option that is declared with its default value.
         let declared = value(&pair.declared.options, name);
         if declared.is_none() && ADMINISTRATIVE.contains(&&**name) {
             continue;
         }
-        match reset_value(name, pair.server.is_mariadb()) {
-            Some(reset) => changed.push(sql::option(
-                name,
-                declared.filter(|value| !value.eq_ignore_ascii_case("DEFAULT")).unwrap_or(reset),
-            )),
-            None => kept.push(format!("{name} is not declared, but ALTER TABLE can't remove it")),
-        }
+        let Some(reset) = reset_value(name, pair.server.is_mariadb()) else {
+            kept.push(format!("{name} is not declared, but ALTER TABLE can't remove it"));
+            continue;
+        };
+        let stated = declared.filter(|value| !value.eq_ignore_ascii_case("DEFAULT"));
+        changed.push(sql::option(name, stated.unwrap_or(reset)));
     }
     changed
 }

@@ -15,26 +15,27 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     let desired = &pair.desired.partitioning;
     let actual = &pair.actual.partitioning;
     let Some(new) = desired else {
-        return match actual {
-            None => Ok(None),
-            Some(_) => {
-                Err("partitions are kept because the struct has no `partition_by`".to_owned())
-            }
-        };
+        if actual.is_some() {
+            return Err("partitions are kept because the struct has no `partition_by`".to_owned());
+        }
+        return Ok(None);
     };
     if new == actual.as_deref().unwrap_or_default() {
         return Ok(None);
     }
-    let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
-    let table = identifier(&pair.desired.name);
+    // `partition_by = ""` asks for a table without partitions.
     if new.is_empty() {
         return Ok(Some(remove(pair)));
     }
+
+    let declared = pair.declared.partitioning.as_deref().unwrap_or(new);
+    let table = identifier(&pair.desired.name);
     if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
         let change = Change::new(Object::Partitions, Edit::Add(appended));
         return Ok(Some(statement(pair, sql, change)));
     }
+
     // No data is lost: the server redistributes the rows or rejects the statement.
     let edit = if actual.is_some() { Edit::set(declared) } else { Edit::Add(declared.into()) };
     let change = Change::new(Object::Partitions, edit);
@@ -54,7 +55,7 @@ fn remove(pair: &Pair<'_>) -> Statement {
 /// keys.
 pub(super) fn remove_if_blocking(pair: &Pair<'_>) -> Option<Statement> {
     let between = Table { partitioning: pair.actual.partitioning.clone(), ..pair.desired.clone() };
-    (!partitioning_problems(&between, pair.server).is_empty()).then(|| remove(pair))
+    if partitioning_problems(&between, pair.server).is_empty() { None } else { Some(remove(pair)) }
 }
 
 /// Selects the rows that fit no partition of a canonical `RANGE` or `LIST` clause.
@@ -66,6 +67,7 @@ fn without_partition(pair: &Pair<'_>, clause: &str) -> Option<Rows> {
         .map(|partition| first_group(partition.split_once(" values ")?.1))
         .collect::<Option<_>>()?;
     let condition = if head.starts_with("partition by range") {
+        // The last partition has the highest bound. No row is beyond `MAXVALUE`.
         let bound = values.last().filter(|bound| !bound.contains("maxvalue"))?;
         format!("({key}) >= ({bound})")
     } else {
@@ -97,17 +99,24 @@ fn appended(old: &str, new: &str, declared: &str) -> Option<String> {
     let (new_head, after) = definitions(new)?;
     let (_, declared) = definitions(declared)?;
     let more = declared.get(before.len()..).filter(|more| !more.is_empty())?;
-    (head == new_head && after.starts_with(&before)).then(|| more.join(", "))
+    let keeps_old_partitions = head == new_head && after.starts_with(&before);
+    if keeps_old_partitions { Some(more.join(", ")) } else { None }
 }
 
 /// Splits a partition clause into its head and its partition definitions.
 fn definitions(clause: &str) -> Option<(&str, Vec<&str>)> {
+    // The definitions are in the last pair of outermost parentheses.
     let outer: Vec<_> = lexer::outermost(clause, Syntax::BACKTICKS).collect();
-    let list = outer.windows(2).rfind(|pair| pair[0].is("("))?;
-    let open = list[0].start;
-    let parts = lexer::items(&clause[open + 1..list[1].start], Syntax::BACKTICKS);
-    let is_list = parts.first()?.to_lowercase().starts_with("partition ");
-    is_list.then(|| (clause[..open].trim(), parts))
+    let parentheses = outer.windows(2).rfind(|pair| pair[0].is("("))?;
+    let open = parentheses[0].start;
+    let close = parentheses[1].start;
+    let parts = lexer::items(&clause[open + 1..close], Syntax::BACKTICKS);
+
+    // In a clause without definitions, such as `HASH (id)`, those parentheses hold the key.
+    if !parts.first()?.to_lowercase().starts_with("partition ") {
+        return None;
+    }
+    Some((clause[..open].trim(), parts))
 }
 
 #[cfg(test)]

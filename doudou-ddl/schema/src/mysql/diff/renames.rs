@@ -24,23 +24,21 @@ pub(super) fn of_columns(
         .map(|column| Name::new(&column.name, column.renamed_from.as_ref()))
         .collect();
     let existing: Vec<&str> = actual.columns.iter().map(|column| &*column.name).collect();
-    let differs = |new: usize, old: usize| {
-        let new = &desired.columns[new];
-        let name = new.name.clone();
-        let renamed_from = new.renamed_from.clone();
-        *new != Column { name, renamed_from, ..actual.columns[old].clone() }
-    };
+    let differs =
+        |new: usize, old: usize| differ_beyond_names(&desired.columns[new], &actual.columns[old]);
     let paired = Columns::pair(&desired.name, &declared, &existing, Case::Insensitive, differs)?;
     Ok((paired.renames().chain(&paired.respelled).cloned().collect(), paired.kept))
 }
 
+fn differ_beyond_names(new: &Column, old: &Column) -> bool {
+    let name = new.name.clone();
+    let renamed_from = new.renamed_from.clone();
+    *new != Column { name, renamed_from, ..old.clone() }
+}
+
 /// Returns the table with the column renames applied.
 pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
-    let new_name = |name: &mut String| {
-        if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, name)) {
-            name.clone_from(&rename.to);
-        }
-    };
+    let new_name = |name: &mut String| rename_column(name, renames);
     let in_sql = |sql: &mut String| *sql = rename_in_sql(sql, renames);
     for column in &mut table.columns {
         new_name(&mut column.name);
@@ -58,7 +56,8 @@ pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
     }
     for key in &mut table.foreign_keys {
         key.columns.iter_mut().for_each(new_name);
-        if key.table == table.name && key.database.is_none() {
+        let references_own_table = key.table == table.name && key.database.is_none();
+        if references_own_table {
             key.references.iter_mut().for_each(new_name);
         }
     }
@@ -67,6 +66,13 @@ pub(super) fn renamed(mut table: Table, renames: &[Rename]) -> Table {
         in_sql(&mut check.expression);
     }
     table
+}
+
+/// Replaces the name of a column by its new one, if it has one.
+pub(super) fn rename_column(name: &mut String, renames: &[Rename]) {
+    if let Some(rename) = renames.iter().find(|rename| same_name(&rename.from, name)) {
+        name.clone_from(&rename.to);
+    }
 }
 
 /// Applies renames to a canonical expression.

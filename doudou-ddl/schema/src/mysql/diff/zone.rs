@@ -10,26 +10,33 @@ pub(crate) fn is_local(table: &Table, column: &Column) -> bool {
     })
 }
 
-/// Whether a canonical expression of `table` may have another result in another time zone.
+/// Whether a canonical expression of `table` may have another result in another time zone: it
+/// converts Unix times or reads a `TIMESTAMP`, directly or through generated columns.
 pub(crate) fn follows_zone(table: &Table, expression: &str) -> bool {
     let mut pending = vec![expression];
+    // Each column is followed only once, so a circular definition ends too.
     let mut unseen: Vec<_> = table.columns.iter().collect();
     while let Some(expression) = pending.pop() {
         let expression = expression.to_lowercase();
         if expression.contains("from_unixtime(") || expression.contains("unix_timestamp(") {
             return true;
         }
-        let reads = |column: &str| {
-            let name = identifier(&column.to_lowercase());
-            let mut uses = expression.split(&name).skip(1);
-            uses.any(|rest| !rest.starts_with(" is null") && !rest.starts_with(" is not null"))
-        };
-        for column in unseen.extract_if(.., |column| reads(&column.name)) {
+        for column in unseen.extract_if(.., |column| reads_value(&expression, &column.name)) {
             if matches!(column.ty, ColumnType::Timestamp(_)) {
                 return true;
             }
-            pending.extend(column.generated.iter().map(|generated| &*generated.expression));
+            if let Some(generated) = &column.generated {
+                pending.push(&generated.expression);
+            }
         }
     }
     false
+}
+
+/// Whether an expression in lower case uses a column for more than a test for `NULL`, which has the
+/// same result in every zone.
+fn reads_value(expression: &str, column: &str) -> bool {
+    let name = identifier(&column.to_lowercase());
+    let mut after_each_use = expression.split(&name).skip(1);
+    after_each_use.any(|rest| !rest.starts_with(" is null") && !rest.starts_with(" is not null"))
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::super::renames;
 use super::{Changing, Entry};
+use crate::matching::Rename;
 use crate::mysql::model::{Column, IndexKind, Schema, Server, Table, same_name};
 use crate::mysql::normalise::effective_collation;
 use crate::mysql::normalise::implied::{Defaults, PORTABLE};
@@ -31,6 +32,16 @@ enum Stated {
     Collation(String),
 }
 
+/// The collation of a table.
+struct TableCollation {
+    stated: Stated,
+    /// The collation that the table gets, and that its columns inherit.
+    chosen: String,
+}
+
+/// For each column, the columns that need the same collation.
+type Ties = BTreeMap<Place, Vec<Place>>;
+
 struct Chooser<'a> {
     defaults: Defaults<'a>,
     server: &'a Server,
@@ -46,9 +57,14 @@ pub(super) fn choose(
 ) -> Vec<String> {
     let mut chooser = Chooser { defaults: Defaults::new(server), server, changing };
     chooser.count_uses(entries, actual);
+
+    // Each column is first considered alone. Open choices then follow the columns they are tied to.
     let mut texts = BTreeMap::new();
     for (at, entry) in entries.iter_mut().enumerate() {
-        texts.extend(chooser.table(entry).into_iter().map(|(column, text)| ((at, column), text)));
+        let of_table = chooser.choose_for_table(entry);
+        for (position, text) in chooser.choose_for_columns(entry, &of_table) {
+            texts.insert((at, position), text);
+        }
     }
     let ties = chooser.ties(entries, actual, &mut texts);
     spread(&mut texts, &ties);
@@ -97,11 +113,16 @@ impl Chooser<'_> {
         effective_collation(charset, collation, &self.of_table(table), self.server)
     }
 
+    /// Counts the columns that have or state each collation, because new columns prefer a used one.
     fn count_uses(&mut self, entries: &[Entry<'_, '_>], actual: &Schema) {
-        let declared = entries.iter().map(|entry| (&*entry.table, false));
-        for (table, exists) in actual.tables.iter().map(|table| (table, true)).chain(declared) {
+        for table in &actual.tables {
             for column in table.columns.iter().filter(|column| column.ty.has_charset()) {
-                if exists || column.collation.is_some() || table.options.collation.is_some() {
+                self.defaults.count_use(self.of_column(table, column));
+            }
+        }
+        for Entry { table, .. } in entries {
+            for column in table.columns.iter().filter(|column| column.ty.has_charset()) {
+                if column.collation.is_some() || table.options.collation.is_some() {
                     self.defaults.count_use(self.of_column(table, column));
                 }
             }
@@ -117,15 +138,18 @@ impl Chooser<'_> {
         }
     }
 
+    /// Returns the server's choice for a declaration that states nothing, or only utf8mb4.
     fn implied(&self, is_utf8mb4: bool) -> &str {
         if is_utf8mb4 { &self.defaults.utf8mb4 } else { &self.defaults.database }
     }
 
+    /// Whether an existing collation stays, for a declaration that states nothing or only utf8mb4.
     fn keeps(&self, is_utf8mb4: bool, existing: &str) -> bool {
+        if self.defaults.keeps(self.implied(is_utf8mb4), existing) {
+            return true;
+        }
         // The default collation of utf8mb4 may have changed since, with an upgrade of the server.
-        self.defaults.keeps(self.implied(is_utf8mb4), existing)
-            || is_utf8mb4 && existing == PORTABLE
-            || is_utf8mb4 && self.is_inherited(&self.defaults.utf8mb4, existing)
+        is_utf8mb4 && (existing == PORTABLE || self.is_inherited(&self.defaults.utf8mb4, existing))
     }
 
     /// Whether a collation may stem from other defaults than the present ones.
@@ -133,70 +157,96 @@ impl Chooser<'_> {
         self.changing == Changing::Tables && self.defaults.may_have_chosen(implied, existing)
     }
 
-    /// Chooses the collation of a table, and returns those of its text columns by position.
-    fn table(&self, Entry { table, old }: &mut Entry<'_, '_>) -> Vec<(usize, Text)> {
+    /// Chooses the collation of a table, and writes it into the table unless the server would
+    /// choose the same.
+    fn choose_for_table(&self, Entry { table, old }: &mut Entry<'_, '_>) -> TableCollation {
         let options = &table.options;
         let implied = self.of_table(table);
-        let of_table =
+        let stated =
             Self::stated(options.charset.as_ref(), options.collation.as_ref(), implied.clone());
-        let is_utf8mb4 = matches!(of_table, Stated::Utf8mb4);
-        let inherited = match (&of_table, old.map(|old| self.of_table(old))) {
-            (Stated::Collation(stated), _) => stated.clone(),
+        let is_utf8mb4 = matches!(stated, Stated::Utf8mb4);
+
+        let existing = old.map(|old| self.of_table(old));
+        let chosen = match (&stated, existing) {
+            (Stated::Collation(collation), _) => collation.clone(),
             (Stated::Nothing, Some(existing)) if self.changing == Changing::Tables => existing,
             (_, Some(existing)) if self.keeps(is_utf8mb4, &existing) => existing,
             _ => self.defaults.for_new(&implied).to_owned(),
         };
-        if inherited != implied {
+
+        if chosen != implied {
             let options = &mut table.to_mut().options;
-            options.charset = inherited.split('_').next().map(str::to_owned);
-            options.collation = Some(inherited.clone());
+            // The name of a collation begins with its charset.
+            options.charset = chosen.split('_').next().map(str::to_owned);
+            options.collation = Some(chosen.clone());
+        }
+        TableCollation { stated, chosen }
+    }
+
+    /// Returns the collations of a table's text columns, each with the column's position.
+    fn choose_for_columns(
+        &self,
+        entry: &Entry<'_, '_>,
+        of_table: &TableCollation,
+    ) -> Vec<(usize, Text)> {
+        let table = &*entry.table;
+        let renames = pending_renames(table, entry.old);
+        let mut texts = Vec::new();
+        for (position, column) in table.columns.iter().enumerate() {
+            if column.ty.has_charset() {
+                let existing = entry.old.and_then(|old| self.existing(column, old, &renames));
+                texts.push((position, self.choose_for_column(table, column, of_table, existing)));
+            }
+        }
+        texts
+    }
+
+    /// Returns the collation that a declared column has in `old`, unless it is new or isn't text yet.
+    fn existing(&self, column: &Column, old: &Table, renames: &[Rename]) -> Option<String> {
+        let name = match renames.iter().find(|rename| rename.to == column.name) {
+            Some(rename) => &rename.from,
+            // The existing column of this name is about to get another one.
+            None if renames.iter().any(|rename| same_name(&rename.from, &column.name)) => {
+                return None;
+            }
+            None => &column.name,
+        };
+        let before = old.column(name).filter(|before| before.ty.has_charset())?;
+        Some(self.of_column(old, before))
+    }
+
+    /// Chooses the collation of one text column. A stated collation comes first, then an `existing`
+    /// one that the declaration allows. Otherwise the choice stays open.
+    fn choose_for_column(
+        &self,
+        table: &Table,
+        column: &Column,
+        of_table: &TableCollation,
+        existing: Option<String>,
+    ) -> Text {
+        let effective = self.of_column(table, column);
+        let stated = Self::stated(column.charset.as_ref(), column.collation.as_ref(), effective);
+        let inherits = matches!(stated, Stated::Nothing);
+        let is_utf8mb4 = !inherits || matches!(of_table.stated, Stated::Utf8mb4);
+        let is_new = existing.is_none();
+
+        let inherited = &of_table.chosen;
+        let settled = match (stated, &of_table.stated) {
+            (Stated::Collation(own), _) => Some(own),
+            (Stated::Nothing, Stated::Collation(collation)) => Some(collation.clone()),
+            _ => existing.filter(|current| {
+                let may_be_from_table =
+                    inherits && (current == inherited || self.is_inherited(inherited, current));
+                may_be_from_table || self.keeps(is_utf8mb4, current)
+            }),
+        };
+        if let Some(collation) = settled {
+            return Text { collation, is_open: false, is_utf8mb4, is_chosen_now: false };
         }
 
-        let has_renames = table.columns.iter().any(|column| column.renamed_from.is_some());
-        let renames =
-            old.filter(|_| has_renames).and_then(|old| renames::of_columns(table, old).ok());
-        let renames = renames.map(|(pending, _)| pending).unwrap_or_default();
-        let existing = |column: &Column| {
-            let name = match renames.iter().find(|rename| rename.to == column.name) {
-                Some(rename) => &rename.from,
-                None if renames.iter().any(|rename| same_name(&rename.from, &column.name)) => {
-                    return None;
-                }
-                None => &column.name,
-            };
-            let before = old.as_ref()?.column(name).filter(|column| column.ty.has_charset())?;
-            Some(self.of_column(old.as_ref()?, before))
-        };
-        let text = |column: &Column| {
-            let charset = column.charset.as_ref();
-            let collation = column.collation.as_ref();
-            let stated = Self::stated(charset, collation, self.of_column(table, column));
-            let existing = existing(column);
-            let is_new = existing.is_none();
-            let inherits = matches!(stated, Stated::Nothing);
-            let is_utf8mb4 = is_utf8mb4 || !inherits;
-            let (collation, is_open) = match (stated, &of_table, existing) {
-                (Stated::Collation(stated), ..) => (stated, false),
-                (Stated::Nothing, Stated::Collation(stated), _) => (stated.clone(), false),
-                (.., Some(current))
-                    if inherits
-                        && (current == inherited || self.is_inherited(&inherited, &current))
-                        || self.keeps(is_utf8mb4, &current) =>
-                {
-                    (current, false)
-                }
-                _ => {
-                    let implied = if inherits { &inherited } else { &self.defaults.utf8mb4 };
-                    (self.defaults.for_new(implied).to_owned(), true)
-                }
-            };
-            Text { collation, is_open, is_utf8mb4, is_chosen_now: is_new && is_open }
-        };
-        let columns = table.columns.iter().enumerate();
-        columns
-            .filter(|(_, column)| column.ty.has_charset())
-            .map(|(at, column)| (at, text(column)))
-            .collect()
+        let implied = if inherits { inherited } else { &self.defaults.utf8mb4 };
+        let collation = self.defaults.for_new(implied).to_owned();
+        Text { collation, is_open: true, is_utf8mb4, is_chosen_now: is_new }
     }
 
     /// Maps each column to those that need the same collation: the other side of a foreign key, and
@@ -206,47 +256,80 @@ impl Chooser<'_> {
         entries: &[Entry<'_, '_>],
         actual: &Schema,
         texts: &mut BTreeMap<Place, Text>,
-    ) -> BTreeMap<Place, Vec<Place>> {
+    ) -> Ties {
         let key_of = |table: &Table| self.server.table_key(&table.name);
         let declared: HashMap<_, _> =
             entries.iter().enumerate().map(|(at, entry)| (key_of(&entry.table), at)).collect();
         let existing: HashMap<_, _> =
             actual.tables.iter().map(|table| (key_of(table), table)).collect();
-        let place = |at: usize, name: &str| {
-            let mut columns = entries[at].table.columns.iter();
-            Some((at, columns.position(|column| same_name(&column.name, name))?))
-        };
-        let mut ties: BTreeMap<Place, Vec<Place>> = BTreeMap::new();
-        let mut tie = |one: Option<Place>, other: Option<Place>| {
-            if let Some((one, other)) = one.zip(other) {
-                ties.entry(one).or_default().push(other);
-                ties.entry(other).or_default().push(one);
-            }
-        };
+
+        let mut ties = Ties::new();
         for (at, Entry { table, .. }) in entries.iter().enumerate() {
             for index in table.indexes.iter().filter(|index| index.kind == IndexKind::Fulltext) {
-                for (one, other) in index.columns().zip(index.columns().skip(1)) {
-                    tie(place(at, one), place(at, other));
+                for (one, next) in index.columns().zip(index.columns().skip(1)) {
+                    tie(&mut ties, place(entries, at, one), place(entries, at, next));
                 }
             }
+
             for key in &table.foreign_keys {
-                let parent = key.database.is_none().then(|| self.server.table_key(&key.table));
+                // A parent in another database is in neither map.
+                let parent = self.server.table_key(&key.table);
+                let (declared_parent, existing_parent) = match key.database {
+                    None => (declared.get(&parent).copied(), existing.get(&parent).copied()),
+                    Some(_) => (None, None),
+                };
                 for (own, referenced) in key.columns.iter().zip(&key.references) {
-                    let own = place(at, own);
-                    if let Some(&parent) = parent.as_ref().and_then(|name| declared.get(name)) {
-                        tie(own, place(parent, referenced));
+                    let own = place(entries, at, own);
+                    if let Some(parent) = declared_parent {
+                        tie(&mut ties, own, place(entries, parent, referenced));
                     } else if let Some(text) = own.and_then(|own| texts.get_mut(&own)) {
-                        let parent = parent.as_ref().and_then(|name| existing.get(name));
-                        let known = parent.and_then(|table| {
-                            Some(self.of_column(table, table.column(referenced)?))
-                        });
-                        // A table that can't be seen most likely has the server's choice.
-                        text.follow(known.as_deref().unwrap_or(self.implied(text.is_utf8mb4)));
+                        self.follow_undeclared(text, existing_parent, referenced);
                     }
                 }
             }
         }
         ties
+    }
+
+    /// Gives an open column the collation of the column that it references in an undeclared table.
+    fn follow_undeclared(&self, text: &mut Text, parent: Option<&Table>, referenced: &str) {
+        if let Some(parent) = parent
+            && let Some(column) = parent.column(referenced)
+        {
+            text.follow(&self.of_column(parent, column));
+        } else {
+            // A table that can't be seen most likely has the server's choice.
+            let implied = self.implied(text.is_utf8mb4);
+            text.follow(implied);
+        }
+    }
+}
+
+/// Returns the renames of columns that turn `old` into `table`. A conflict among them is ignored,
+/// because the comparison of the tables reports it.
+fn pending_renames(table: &Table, old: Option<&Table>) -> Vec<Rename> {
+    let has_renames = table.columns.iter().any(|column| column.renamed_from.is_some());
+    if has_renames
+        && let Some(old) = old
+        && let Ok((pending, _)) = renames::of_columns(table, old)
+    {
+        return pending;
+    }
+    Vec::new()
+}
+
+/// Finds a column in the entry at the position `at`.
+fn place(entries: &[Entry<'_, '_>], at: usize, name: &str) -> Option<Place> {
+    let columns = &entries[at].table.columns;
+    let position = columns.iter().position(|column| same_name(&column.name, name))?;
+    Some((at, position))
+}
+
+/// Notes that two columns need the same collation, if both were found.
+fn tie(ties: &mut Ties, one: Option<Place>, other: Option<Place>) {
+    if let (Some(one), Some(other)) = (one, other) {
+        ties.entry(one).or_default().push(other);
+        ties.entry(other).or_default().push(one);
     }
 }
 
@@ -263,16 +346,23 @@ impl Text {
 }
 
 /// Passes collations along the ties to the open columns, first from the settled ones.
-fn spread(texts: &mut BTreeMap<Place, Text>, ties: &BTreeMap<Place, Vec<Place>>) {
+fn spread(texts: &mut BTreeMap<Place, Text>, ties: &Ties) {
+    // Among the open columns, those that state utf8mb4 come first, because they can't follow
+    // another charset.
     let mut sources: Vec<_> = ties.keys().filter(|place| texts.contains_key(place)).collect();
     sources.sort_by_key(|place| (texts[place].is_open, !texts[place].is_utf8mb4));
+
     for source in sources {
         let collation = texts[source].collation.clone();
         let mut pending = vec![source];
         while let Some(place) = pending.pop() {
-            let follows =
-                |other: &&Place| texts.get_mut(other).is_some_and(|text| text.follow(&collation));
-            pending.extend(ties[place].iter().filter(follows));
+            for other in &ties[place] {
+                if let Some(text) = texts.get_mut(other)
+                    && text.follow(&collation)
+                {
+                    pending.push(other);
+                }
+            }
         }
     }
 }

@@ -3,53 +3,78 @@
 //! A table's copy can't have the same constraint names, so the tool puts `_` before each, and
 //! removes two again on its third run.
 
+use std::borrow::Cow;
+
 use super::Entry;
 use super::names::is_unnamed;
 use crate::declared::names::{LONGEST, with_suffix};
-use crate::mysql::model::{ForeignKey, Index, Server, same_name};
+use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::mysql::normalise::canonical;
 
+/// Removes the underscores that the tool puts before a name.
 fn bare(name: &str) -> &str {
     name.trim_start_matches('_')
 }
 
 /// Whether the tool can make the name `existing` from another one.
 fn is_copy(existing: &str, name: &str) -> bool {
+    // A name near the limit may have lost its end to make room for the underscores.
     let is_cut = existing.chars().count() >= LONGEST - 2 && bare(name).starts_with(bare(existing));
     !same_name(existing, name) && (is_cut || same_name(bare(existing), bare(name)))
+}
+
+/// Whether `existing` in the table `old` is a copy of `name`, or of `name` with the table's suffix.
+fn was_called(existing: &str, name: &str, old: &Table) -> bool {
+    is_copy(existing, name)
+        || (existing.starts_with('_') && is_copy(existing, &with_suffix(name, &old.name_suffix())))
 }
 
 /// Gives the declared foreign keys and checks the names of their copies.
 pub(super) fn adopt_names(Entry { table, old }: &mut Entry<'_, '_>) {
     let Some(old) = *old else { return };
-    let was_called = |existing: &str, name: &str| {
-        is_copy(existing, name)
-            || existing.starts_with('_')
-                && is_copy(existing, &with_suffix(name, &old.name_suffix()))
-    };
+    adopt_key_names(table, old);
+    adopt_check_names(table, old);
+}
+
+fn adopt_key_names(table: &mut Cow<'_, Table>, old: &Table) {
     for copy in &old.foreign_keys {
-        let is_generated = copy.name.starts_with('_') && {
-            let original = ForeignKey { name: bare(&copy.name).to_owned(), ..copy.clone() };
-            original.has_generated_name() || original.number(&old.name).is_some()
-        };
-        let is_original = |key: &ForeignKey| {
+        if table.foreign_key(&copy.name).is_some() {
+            continue;
+        }
+        // A generated name has several forms, so an unnamed key is recognised by its columns.
+        let is_generated = is_copy_of_generated_name(copy, old);
+        let original = table.foreign_keys.iter().position(|key| {
+            let is_unnamed_twin =
+                is_generated && is_unnamed(key, &table.name) && key.has_same_columns(copy);
             old.foreign_key(&key.name).is_none()
-                && (was_called(&copy.name, &key.name)
-                    || is_generated && is_unnamed(key, &table.name) && key.has_same_columns(copy))
-        };
-        if table.foreign_key(&copy.name).is_none()
-            && let Some(at) = table.foreign_keys.iter().position(is_original)
-        {
+                && (was_called(&copy.name, &key.name, old) || is_unnamed_twin)
+        });
+        if let Some(at) = original {
             table.to_mut().foreign_keys[at].name.clone_from(&copy.name);
         }
     }
+}
+
+/// Whether the tool has made a key's name from one that doudou or the server generated.
+fn is_copy_of_generated_name(key: &ForeignKey, owner: &Table) -> bool {
+    if !key.name.starts_with('_') {
+        return false;
+    }
+    let original = ForeignKey { name: bare(&key.name).to_owned(), ..key.clone() };
+    original.has_generated_name() || original.number(&owner.name).is_some()
+}
+
+fn adopt_check_names(table: &mut Cow<'_, Table>, old: &Table) {
     let existing: Vec<_> = old.checks.iter().filter_map(|check| check.name.as_ref()).collect();
     for &copy in &existing {
-        let mut names = table.checks.iter().map(|check| check.name.as_ref());
-        let is_original = |name: &String| !existing.contains(&name) && was_called(copy, name);
-        if names.clone().all(|name| name != Some(copy))
-            && let Some(at) = names.position(|name| name.is_some_and(is_original))
-        {
+        if table.checks.iter().any(|check| check.name.as_ref() == Some(copy)) {
+            continue;
+        }
+        let original = table.checks.iter().position(|check| {
+            let Some(name) = &check.name else { return false };
+            !existing.contains(&name) && was_called(copy, name, old)
+        });
+        if let Some(at) = original {
             table.to_mut().checks[at].name = Some(copy.clone());
         }
     }

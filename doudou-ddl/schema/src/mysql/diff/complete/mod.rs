@@ -46,6 +46,30 @@ pub fn complete<'a>(
     server: &Server,
     changing: Changing,
 ) -> Completed<'a> {
+    let mut entries = pair_tables(declared, actual, server);
+    if changing == Changing::Tables {
+        for entry in &mut entries {
+            keep_innodb(entry, server);
+        }
+    }
+    let warnings = collations::choose(&mut entries, actual, server, changing);
+
+    // The indexes follow the foreign keys, because they are found by the keys' final names.
+    entries.iter_mut().for_each(copied::adopt_names);
+    names::of_foreign_keys(&mut entries, actual);
+    entries.iter_mut().for_each(|entry| copied::adopt_indexes(entry, server));
+    names::of_checks(&mut entries, server);
+
+    Completed { tables: entries.into_iter().map(|entry| entry.table).collect(), warnings }
+}
+
+/// Finds the existing definition of each declared table, and [keeps](keep_former_collations) the
+/// collations that older servers have chosen for it.
+fn pair_tables<'a, 'b>(
+    declared: &'a Schema,
+    actual: &'b Schema,
+    server: &Server,
+) -> Vec<Entry<'a, 'b>> {
     let existing = actual.matcher(server);
     // In a chain of renames, the table with the declared name is not the one that is meant.
     let renames = renames::of_tables(&declared.tables, &actual.tables).renames;
@@ -53,27 +77,27 @@ pub fn complete<'a>(
         renames.iter().map(|rename| (&rename.to, &rename.from)).collect();
     let vacated: BTreeSet<_> = renames.iter().map(|rename| &rename.from).collect();
     let by_name = crate::mysql::model::by_name(&actual.tables);
-    let entry = |table: &'a Table| {
+
+    let mut entries = Vec::with_capacity(declared.tables.len());
+    for table in &declared.tables {
         let old = match old_names.get(&table.name) {
             Some(name) => by_name.get(name.as_str()).copied(),
             None => existing(table).filter(|old| !vacated.contains(&old.name)),
         };
-        let mut table =
-            old.map_or(Cow::Borrowed(table), |old| keep_former_collations(table, old, server));
-        // A struct without an engine never gives up transactions for the server's default.
-        let engine = old
-            .and_then(|old| old.options.engine.as_ref())
-            .filter(|engine| *engine == "InnoDB" && **engine != server.engine);
-        if changing == Changing::Tables && table.options.engine.is_none() && engine.is_some() {
-            table.to_mut().options.engine = engine.cloned();
-        }
-        Entry { table, old }
-    };
-    let mut entries: Vec<_> = declared.tables.iter().map(entry).collect();
-    let warnings = collations::choose(&mut entries, actual, server, changing);
-    entries.iter_mut().for_each(copied::adopt_names);
-    names::of_foreign_keys(&mut entries, actual);
-    entries.iter_mut().for_each(|entry| copied::adopt_indexes(entry, server));
-    names::of_checks(&mut entries, server);
-    Completed { tables: entries.into_iter().map(|entry| entry.table).collect(), warnings }
+        let table = match old {
+            Some(old) => keep_former_collations(table, old, server),
+            None => Cow::Borrowed(table),
+        };
+        entries.push(Entry { table, old });
+    }
+    entries
+}
+
+/// Declares InnoDB for a table that uses it, although the server's default is another engine. So a
+/// struct without an engine never gives up transactions.
+fn keep_innodb(Entry { table, old }: &mut Entry<'_, '_>, server: &Server) {
+    let is_innodb = old.is_some_and(|old| old.options.engine.as_deref() == Some("InnoDB"));
+    if is_innodb && server.engine != "InnoDB" && table.options.engine.is_none() {
+        table.to_mut().options.engine = Some("InnoDB".to_owned());
+    }
 }

@@ -48,6 +48,7 @@ pub(super) fn unreadable(
         (Some(Type::Time), Family::Time) => {
             format!("TIME_TO_SEC({value}) < 0 OR HOUR({value}) > 23")
         }
+        // The field holds 28 digits. Final zeros of the fraction don't count.
         (Some(Type::Decimal), _)
             if matches!(to.ty, ColumnType::Decimal { precision: 29.., .. }) =>
         {

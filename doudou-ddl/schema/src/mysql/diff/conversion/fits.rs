@@ -26,6 +26,7 @@ pub(super) fn has_room(from: &Column, to: &Column, server: &Server) -> bool {
     type_has_room(from, to, server) && charset_has_room(from, to)
 }
 
+/// Whether the type of `to` has room for every value of `from`, if no character is missing.
 pub(super) fn type_has_room(from: &Column, to: &Column, server: &Server) -> bool {
     use ColumnType as T;
     let old = &from.ty;
@@ -73,45 +74,65 @@ pub(crate) fn rejects_losses(from: &Column, to: &Column) -> bool {
     }
 }
 
+/// Whether `new` is a numeric type that holds every value of `old`.
 fn number_has_room(old: &ColumnType, new: &ColumnType) -> bool {
     use ColumnType as T;
-    let is_unsigned = |ty: &T| {
-        matches!(ty, T::Float { unsigned: true, .. }) || matches!(whole_range(ty), Some((0, _)))
-    };
-    let is_within = |(least, most): (i128, i128)| {
-        whole_range(old).is_some_and(|(low, high)| least <= low && high <= most)
-    };
+    if is_unsigned(new) && !is_unsigned(old) {
+        return false;
+    }
     match (old, new) {
-        _ if is_unsigned(new) && !is_unsigned(old) => false,
-        (T::Decimal { precision: had, scale: kept, .. }, T::Decimal { precision, scale, .. }) => {
-            kept <= scale && had.saturating_sub(*kept) <= precision.saturating_sub(*scale)
+        (
+            T::Decimal { precision: old_precision, scale: old_scale, .. },
+            T::Decimal { precision, scale, .. },
+        ) => {
+            let old_whole_digits = old_precision.saturating_sub(*old_scale);
+            old_scale <= scale && old_whole_digits <= precision.saturating_sub(*scale)
         }
-        (T::Float { double: was, digits: had, .. }, T::Float { double, digits, .. }) => {
-            match (had, digits) {
-                (_, None) => was <= double,
-                (Some(had), Some(has)) => was == double && had.1 == has.1 && had.0 <= has.0,
-                (None, Some(_)) => false,
+        (
+            T::Float { double: was_double, digits: old_digits, .. },
+            T::Float { double, digits, .. },
+        ) => match (old_digits, digits) {
+            (_, None) => *double || !*was_double,
+            (Some((old_precision, old_scale)), Some((precision, scale))) => {
+                was_double == double && old_scale == scale && old_precision <= precision
             }
-        }
+            (None, Some(_)) => false,
+        },
+        // A `DOUBLE` preserves any 15 decimal digits, and a `FLOAT` any 6.
         (T::Decimal { precision, .. }, T::Float { double, digits: None, .. }) => {
-            *precision <= if *double { 15 } else { 6 }
+            let exact_digits = if *double { 15 } else { 6 };
+            *precision <= exact_digits
         }
+        // An integer is exact as long as it fits the mantissa.
         (_, T::Float { double, digits: None, .. }) => {
-            let most = 1 << if *double { f64::MANTISSA_DIGITS } else { f32::MANTISSA_DIGITS };
-            is_within((-most, most))
+            let bits = if *double { f64::MANTISSA_DIGITS } else { f32::MANTISSA_DIGITS };
+            let most = 1_i128 << bits;
+            is_within(old, -most, most)
         }
+        // The remaining types would lose a fraction, and a `YEAR` lacks the numbers from 1 to 1900.
         (T::Decimal { scale: 1.., .. }, _) | (_, T::Year) => false,
-        _ => whole_range(new).is_some_and(is_within),
+        _ => whole_range(new).is_some_and(|(least, most)| is_within(old, least, most)),
     }
 }
 
+fn is_unsigned(ty: &ColumnType) -> bool {
+    matches!(ty, ColumnType::Float { unsigned: true, .. })
+        || matches!(whole_range(ty), Some((0, _)))
+}
+
+/// Whether a type has a range of integers, and that lies between `least` and `most`.
+fn is_within(ty: &ColumnType, least: i128, most: i128) -> bool {
+    whole_range(ty).is_some_and(|(low, high)| least <= low && high <= most)
+}
+
+/// Whether the charset of `to` has every character of the charset of `from`.
 pub(super) fn charset_has_room(from: &Column, to: &Column) -> bool {
     let (Some(old), Some(new)) = (charset(from), charset(to)) else { return true };
     let has_emoji = |name| matches!(name, "utf8mb4" | "utf16" | "utf16le" | "utf32");
     old == new
         || old == "ascii"
         || has_emoji(new)
-        || matches!(new, "utf8mb3" | "utf8") && !has_emoji(old) && old != "gb18030"
+        || (matches!(new, "utf8mb3" | "utf8") && !has_emoji(old) && old != "gb18030")
 }
 
 /// Whether every value that has [room](has_room) is also read as it was before.
@@ -119,11 +140,16 @@ pub(super) fn is_exact(from: &Column, to: &Column, server: &Server) -> bool {
     use ColumnType as T;
     let is_utf8 = |name: &str| name.starts_with("utf8");
     match (&from.ty, &to.ty) {
+        // As a `DOUBLE`, the `FLOAT` 19.99 is read as 19.989999771118164.
         (T::Float { double: old, .. }, T::Float { double: new, .. }) => old == new,
+        // No other type follows the reader's time zone.
         (T::Timestamp(_), new) => matches!(new, T::Timestamp(_)),
         (_, T::Geometry(kind)) => kind == "geometry",
+        // A text may be invalid JSON, or be rewritten.
         (_, T::Json) => false,
+        // A field got UTF-8 from the text, and gets the stored bytes from now on.
         (_, T::Varbinary(_) | T::Blob(_)) => charset(from).is_none_or(is_utf8),
+        // The limit of a `TEXT` is in bytes, so wider characters may exceed it.
         (T::Text(old), T::Text(new)) if old == new && width(to, server) > width(from, server) => {
             false
         }

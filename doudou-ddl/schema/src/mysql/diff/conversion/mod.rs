@@ -56,6 +56,7 @@ pub(super) fn effect(from: &Column, to: &Column, server: &Server) -> Effect {
     }
 }
 
+/// Whether the server converts no value from the type `old` to `new`.
 fn replaces(old: &ColumnType, new: &ColumnType) -> bool {
     use ColumnType as T;
     use Family::{Date, Exact, Float, Time};
@@ -139,6 +140,7 @@ impl Conversion {
         }
     }
 
+    /// Adds a condition under which a valid value changes.
     fn changes_if(mut self, condition: impl Into<String>) -> Self {
         let condition = condition.into();
         self.changed = Some(match self.changed {
@@ -148,11 +150,13 @@ impl Conversion {
         self
     }
 
+    /// Adds a condition under which a value is invalid.
     fn invalid_if(mut self, condition: impl Into<String>) -> Self {
         self.invalid.push(condition.into());
         self
     }
 
+    /// Sets the description of the rows that change.
     fn named(self, what: impl Into<String>) -> Self {
         Self { what: what.into(), ..self }
     }
@@ -177,17 +181,21 @@ pub(super) fn convert(pair: &Pair<'_>, from: &Column, to: &Column) -> Conversion
     let name = &super::labels::renamed_value(pair, from, to);
     let source = SourceColumn { name, column: from, family: family(&from.ty), server: pair.server };
     if effect(from, to, pair.server) == Effect::Replaces {
-        let emptied = Conversion::new("NULL").changes_if("TRUE").named("rows that hold a value");
-        let has_value = to.nullable || to.default.is_some() || reads_zero(pair, to);
-        return if has_value { emptied } else { emptied.invalid_if("TRUE") };
+        // Every value is lost. The rows are invalid too if the field can't read their new value.
+        let loss = Conversion::new("NULL").changes_if("TRUE").named("rows that hold a value");
+        let is_readable = to.nullable || to.default.is_some() || reads_zero(pair, to);
+        return if is_readable { loss } else { loss.invalid_if("TRUE") };
     }
+
     let known = match (family(&to.ty), &to.ty) {
         (Family::Exact | Family::Float, ty) => number::convert(&source, ty),
         (Family::Date | Family::Time, ty) => time::convert(&source, ty),
         (_, ColumnType::Geometry(kind)) => Some(to_geometry(name, kind)),
         _ => text::convert(&source, to),
     };
+    // A conversion whose result can't be predicted is refused for every value.
     let Some(conversion) = known else { return Conversion::new("NULL").invalid_if("TRUE") };
+
     let mut conversion = time::in_zone(conversion, &source, &to.ty, &pair.time_zones());
     let unreadable = fields::unreadable(pair, &source, to, &conversion.value);
     conversion.invalid.extend(unreadable);

@@ -10,21 +10,11 @@ const NUMBER: &str = " *[-+]?([0-9]{1,35}|[0-9]{0,35}[.][0-9]{1,30}) *";
 /// Such a number as the server writes it.
 const PLAIN: &str = "0|-?[1-9][0-9]*([.][0-9]+)?|0[.][0-9]+|-0[.][0-9]*[1-9][0-9]*";
 
+/// Returns the conversion to the numeric type `ty`, or `None` if it can't be predicted.
 pub(super) fn convert(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conversion> {
     let name = source.name;
     match (source.family, ty) {
-        (Family::Exact, _) => {
-            let scale =
-                if let ColumnType::Decimal { scale, .. } = source.column.ty { scale } else { 0 };
-            let conversion =
-                from_exact(&format!("CAST({name} + 0 AS DECIMAL(65,{scale}))"), scale, ty)?;
-            Some(match source.column.ty {
-                // The server takes the highest of 64 bits for a sign.
-                ColumnType::Bit(64) => conversion.invalid_if(format!("{name} >> 63")),
-                ColumnType::Decimal { .. } => within_signed(conversion, name, ty),
-                _ => conversion,
-            })
-        }
+        (Family::Exact, _) => from_exact_column(source, ty),
         (Family::Text, ColumnType::Year) => {
             let year = from_exact(&format!("CAST({name} AS DECIMAL(65,0))"), 0, ty)?;
             Some(year.invalid_if(is_not_like(name, "[0-9]{4}")))
@@ -35,6 +25,19 @@ pub(super) fn convert(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conv
         // An enum would become the position of its member.
         _ => None,
     }
+}
+
+/// Converts an integer, a decimal, a `BIT` or a `YEAR`.
+fn from_exact_column(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conversion> {
+    let name = source.name;
+    let scale = if let ColumnType::Decimal { scale, .. } = source.column.ty { scale } else { 0 };
+    let conversion = from_exact(&format!("CAST({name} + 0 AS DECIMAL(65,{scale}))"), scale, ty)?;
+    Some(match source.column.ty {
+        // The server takes the highest of 64 bits for a sign.
+        ColumnType::Bit(64) => conversion.invalid_if(format!("{name} >> 63")),
+        ColumnType::Decimal { .. } => within_signed(conversion, name, ty),
+        _ => conversion,
+    })
 }
 
 /// Rejects the upper half of 64 unsigned bits. The server converts through a signed integer.
@@ -104,7 +107,9 @@ fn from_text(name: &str, ty: &ColumnType) -> Option<Conversion> {
     if !matches!(ty, ColumnType::Decimal { .. }) {
         malformed += &format!(" AND {}", differ(name, "''"));
     }
-    let conversion = Conversion { what: super::CHANGED.to_owned(), ..conversion };
+
+    // A text changes even if its number fits, unless the server would write that number the same way.
+    let conversion = conversion.named(super::CHANGED);
     Some(conversion.changes_if(is_not_like(name, PLAIN)).invalid_if(malformed))
 }
 
@@ -125,6 +130,7 @@ fn stored(number: &str, ty: &ColumnType) -> Option<String> {
 /// Returns a number as a `FLOAT` or `DOUBLE` column stores it.
 pub(super) fn float(number: &str, ty: &ColumnType) -> String {
     let mut value = format!("({number} + 0e0)");
+    // `FLOAT(M,D)` rounds the fraction by itself, and limits the result to M digits.
     if let ColumnType::Float { digits: Some((precision, scale)), .. } = ty {
         let most = format!("(1e{} - 1e-{scale})", precision.saturating_sub(*scale));
         let fraction = format!("ROUND(({value} - FLOOR({value})) * 1e{scale}) / 1e{scale}");
@@ -133,6 +139,7 @@ pub(super) fn float(number: &str, ty: &ColumnType) -> String {
     if matches!(ty, ColumnType::Float { double: false, .. }) { single(&value) } else { value }
 }
 
+/// Converts a double to a `FLOAT`, and limits it to that type's range.
 fn single(double: &str) -> String {
     let most = f64::from(f32::MAX);
     format!("CAST(LEAST(GREATEST({double}, -{most:e}), {most:e}) AS FLOAT)")
@@ -145,6 +152,8 @@ pub(super) fn shortest(value: &str, ty: &ColumnType) -> String {
     if !matches!(ty, ColumnType::Float { double: false, .. }) {
         return exact;
     }
+
+    // Six, seven and eight digits are tried in turn. Nine identify every `FLOAT`.
     let with_digits =
         |digits: u8| format!("(ROUND({exact}, {} - FLOOR(LOG10(ABS({exact})))) + 0e0)", digits - 1);
     // The server writes six digits.

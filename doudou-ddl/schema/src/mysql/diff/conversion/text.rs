@@ -6,38 +6,17 @@ use super::{Conversion, Family, SourceColumn, collated, fits, number, rounded};
 use crate::mysql::model::{Column, ColumnType};
 use crate::mysql::sql::string;
 
+/// Returns the members as a list of SQL literals.
 pub(super) fn list(members: &[String]) -> String {
     members.iter().map(|member| string(member)).collect::<Vec<_>>().join(", ")
 }
 
+/// Returns the conversion to the type of `to`, or `None` if it can't be predicted.
 pub(super) fn convert(source: &SourceColumn<'_>, to: &Column) -> Option<Conversion> {
-    use ColumnType as T;
     let name = source.name;
-    let is_text = matches!(source.family, Family::Text | Family::Members);
-    let mut conversion = match (&source.column.ty, &to.ty) {
-        // The servers disagree whether these are a number or bytes.
-        (T::Bit(_), _) => return None,
-        (_, T::Char(_) | T::Varchar(_) | T::Text(_)) => to_text(source, to),
-        (T::Other(kind), T::Binary(16)) | (T::Binary(16), T::Other(kind)) if kind != "inet4" => {
-            // A `Uuid` reads both forms, but an `IpAddr` only the text.
-            Conversion::new(format!("CAST({name} AS {})", to.ty))
-                .changes_if((kind != "uuid").to_string())
-        }
-        (T::Other(_), _) => return None,
-        (_, T::Binary(_) | T::Varbinary(_) | T::Blob(_)) => to_bytes(source, to)?,
-        // A number would become the member at that position.
-        _ if !is_text => return None,
-        (_, T::Enum(members) | T::Set(members)) => to_members(source, to, members),
-        (_, T::Json) if source.family == Family::Text => to_json(source),
-        (_, T::Other(kind)) if source.family == Family::Text => {
-            let value = format!("CAST({name} AS {kind})");
-            Conversion::new(&value)
-                .changes_if(differ(&value, name))
-                .invalid_if(format!("{value} IS NULL"))
-        }
-        _ => return None,
-    };
-    // The start of a number is another number.
+    let mut conversion = by_target_type(source, to)?;
+
+    // The start of a number is another number, so a number that would be cut is invalid.
     if source.family == Family::Exact {
         let is_cut = format!("CHAR_LENGTH({}) < CHAR_LENGTH({name})", conversion.value);
         conversion = conversion.invalid_if(is_cut);
@@ -50,6 +29,9 @@ pub(super) fn convert(source: &SourceColumn<'_>, to: &Column) -> Option<Conversi
             .invalid_if(is_cut)
             .changes_if(format!("CONCAT({name}) + 0e0 <> {read}"));
     }
+
+    // Other charsets than UTF-8 accept bytes that stand for no character. Those don't survive the
+    // way to UTF-8 and back.
     if let (Some(old), Some(new)) = (fits::charset(source.column), fits::charset(to))
         && old != new
         && !old.starts_with("utf8")
@@ -58,6 +40,37 @@ pub(super) fn convert(source: &SourceColumn<'_>, to: &Column) -> Option<Conversi
         conversion.invalid.insert(0, format!("NOT ({} <=> {})", bytes(&back), bytes(name)));
     }
     Some(conversion)
+}
+
+/// Returns the conversion for the type of `to`. [`convert`] adds the rules for some kinds of sources.
+fn by_target_type(source: &SourceColumn<'_>, to: &Column) -> Option<Conversion> {
+    use ColumnType as T;
+    let name = source.name;
+    let is_text = matches!(source.family, Family::Text | Family::Members);
+    Some(match (&source.column.ty, &to.ty) {
+        // The servers disagree whether these are a number or bytes.
+        (T::Bit(_), _) => return None,
+        (_, T::Char(_) | T::Varchar(_) | T::Text(_)) => to_text(source, to),
+        (T::Other(kind), T::Binary(16)) | (T::Binary(16), T::Other(kind)) if kind != "inet4" => {
+            // A `Uuid` reads both forms, but an `IpAddr` only the text.
+            let changed = if kind == "uuid" { "false" } else { "true" };
+            Conversion::new(format!("CAST({name} AS {})", to.ty)).changes_if(changed)
+        }
+        (T::Other(_), _) => return None,
+        (_, T::Binary(_) | T::Varbinary(_) | T::Blob(_)) => to_bytes(source, to)?,
+        // A number would become the member at that position.
+        _ if !is_text => return None,
+        (_, T::Enum(members)) => to_enum(name, to, members),
+        (_, T::Set(members)) => to_set(name, to, members),
+        (_, T::Json) if source.family == Family::Text => to_json(source),
+        (_, T::Other(kind)) if source.family == Family::Text => {
+            let value = format!("CAST({name} AS {kind})");
+            Conversion::new(&value)
+                .changes_if(differ(&value, name))
+                .invalid_if(format!("{value} IS NULL"))
+        }
+        _ => return None,
+    })
 }
 
 fn to_text(source: &SourceColumn<'_>, to: &Column) -> Conversion {
@@ -71,11 +84,15 @@ fn to_text(source: &SourceColumn<'_>, to: &Column) -> Conversion {
             .named(format!("rows longer than {length} characters")),
         _ => uncut(&whole, to, source),
     };
+
     if source.family == Family::Bytes {
+        // Bytes that are no text in the charset are invalid. Both descriptions become the general
+        // ones, because the length is no longer the only cause.
         conversion =
             Conversion { invalid: conversion.invalid, ..Conversion::new(conversion.value) }
                 .invalid_if(format!("NOT ({} <=> {name})", bytes(&whole)));
     } else if !fits::charset_has_room(source.column, to) {
+        // The length is named as a second cause only if values can be cut.
         let lacking = format!("with characters that {charset} doesn't have");
         let has_room = fits::type_has_room(source.column, to, source.server);
         conversion.what = if has_room || conversion.may_reject() {
@@ -84,6 +101,7 @@ fn to_text(source: &SourceColumn<'_>, to: &Column) -> Conversion {
             format!("{}, or {lacking}", conversion.what)
         };
     }
+
     let changed = differ(&conversion.value, name);
     conversion.changes_if(changed)
 }
@@ -117,27 +135,33 @@ fn to_bytes(source: &SourceColumn<'_>, to: &Column) -> Option<Conversion> {
     Some(conversion.changes_if(changed))
 }
 
-fn to_members(source: &SourceColumn<'_>, to: &Column, members: &[String]) -> Conversion {
-    let name = source.name;
+fn to_enum(name: &str, to: &Column, members: &[String]) -> Conversion {
     let text = collated(name, to);
-    let all = list(members);
-    let conversion = if matches!(to.ty, ColumnType::Enum(_)) {
-        // Any other value would become the empty text, which is no variant.
-        let position = format!("FIELD(RTRIM({text}), {all})");
-        let why = "rows whose value is not a member".into();
-        Conversion { why, ..Conversion::new(format!("ELT({position}, {all})")) }
-            .invalid_if(format!("{position} = 0"))
-    } else {
-        let held = members.iter().map(|member| string(member));
-        let held = held
-            .map(|member| format!(", IF(FIND_IN_SET({member}, RTRIM({text})), {member}, NULL)"));
-        let value = format!("CONCAT_WS(','{})", held.collect::<String>());
-        // Digits that are no member would be taken for a mask of positions.
-        Conversion::new(&value)
-            .invalid_if(format!("{value} = '' AND NOT ({})", is_not_like(name, " *[-+]?[0-9]+ *")))
-    };
-    let changed = differ(&conversion.value, name);
-    conversion.changes_if(changed)
+    let labels = list(members);
+    let position = format!("FIELD(RTRIM({text}), {labels})");
+    let value = format!("ELT({position}, {labels})");
+    let changed = differ(&value, name);
+
+    // Any other value would become the empty text, which is no variant.
+    let why = "rows whose value is not a member".into();
+    Conversion { why, ..Conversion::new(value) }
+        .invalid_if(format!("{position} = 0"))
+        .changes_if(changed)
+}
+
+fn to_set(name: &str, to: &Column, members: &[String]) -> Conversion {
+    // The new value lists the members that the text has, in the order of their declaration.
+    let text = collated(name, to);
+    let mut arguments = String::new();
+    for member in members {
+        let member = string(member);
+        arguments += &format!(", IF(FIND_IN_SET({member}, RTRIM({text})), {member}, NULL)");
+    }
+    let value = format!("CONCAT_WS(','{arguments})");
+
+    // Digits that are no member would be taken for a mask of positions.
+    let is_mask = format!("{value} = '' AND NOT ({})", is_not_like(name, " *[-+]?[0-9]+ *"));
+    Conversion::new(&value).invalid_if(is_mask).changes_if(differ(&value, name))
 }
 
 fn to_json(source: &SourceColumn<'_>) -> Conversion {
@@ -147,13 +171,17 @@ fn to_json(source: &SourceColumn<'_>) -> Conversion {
     if source.server.is_mariadb() {
         return conversion;
     }
+
     // MySQL sorts keys, keeps one of two equal ones, and rounds numbers. Only spacing is no change.
     let value = format!("CAST({text} AS JSON)");
-    let compact = |json: String| {
-        [" ", "\t", "\r", "\n"]
-            .iter()
-            .fold(json, |json, gap| format!("REPLACE({json}, {}, '')", string(gap)))
-    };
-    let changed = differ(&compact(utf8(&value)), &compact(text));
+    let changed = differ(&without_spacing(utf8(&value)), &without_spacing(text));
     Conversion { value, ..conversion }.changes_if(changed).named("rows whose JSON is rewritten")
+}
+
+/// Returns SQL for a text without its spaces, tabs and line breaks.
+fn without_spacing(mut text: String) -> String {
+    for space in [" ", "\t", "\r", "\n"] {
+        text = format!("REPLACE({text}, {}, '')", string(space));
+    }
+    text
 }

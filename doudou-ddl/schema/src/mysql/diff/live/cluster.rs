@@ -40,34 +40,49 @@ pub(crate) fn admit_tables(
     plan: &Plan,
     desired: &Schema,
 ) -> Result<(), Error> {
-    let node = &connection.session.node;
-    let is_allowed = connection.allows_unsafe_topology;
-    let mut warnings = Vec::new();
-    let mut report = |problem: &str, way_out: &str| {
-        refuse_or_warn(is_allowed, problem, way_out).map(|warning| warnings.push(warning))
-    };
-    if node.galera.is_some() || node.is_in_group() {
-        let cluster = if node.galera.is_some() { "Galera" } else { "Group Replication" };
-        let server = connection.server();
-        for table in desired.tables.iter().filter(|table| is_reshaped(server, &table.name, plan)) {
-            let name = &table.name;
-            let table = canonical(table, server);
-            if table.options.engine.as_deref() != Some("InnoDB") {
-                let problem = format!("{cluster} doesn't replicate the rows of `{name}`");
-                report(&problem, "use the engine InnoDB")?;
-            } else if !has_key(&table) {
-                let problem = format!("{cluster} needs a primary key, which `{name}` lacks");
-                report(&problem, "add `#[dd(pk)]`")?;
-            }
-        }
+    for warning in check_replication(connection, plan, desired)? {
+        connection.warn(warning);
     }
-    warnings.into_iter().for_each(|warning| connection.warn(warning));
+
     let needs_lock =
         |statement: &&Statement| is_lossy(statement) || connection.steps.is_locked(statement);
     match plan.statements.iter().find(needs_lock) {
         Some(statement) => admit_lock(connection, &format!("the change of `{}`", statement.table)),
         None => Ok(()),
     }
+}
+
+/// Fails if the plan results in a table that the cluster can't replicate. If unsafe topologies are
+/// allowed, returns a warning for each such table instead.
+fn check_replication(
+    connection: &Connection,
+    plan: &Plan,
+    desired: &Schema,
+) -> Result<Vec<String>, Error> {
+    let node = &connection.session.node;
+    let cluster = if node.galera.is_some() {
+        "Galera"
+    } else if node.is_in_group() {
+        "Group Replication"
+    } else {
+        return Ok(Vec::new());
+    };
+
+    let is_allowed = connection.allows_unsafe_topology;
+    let server = connection.server();
+    let mut warnings = Vec::new();
+    for table in desired.tables.iter().filter(|table| is_reshaped(server, &table.name, plan)) {
+        let name = &table.name;
+        let table = canonical(table, server);
+        if table.options.engine.as_deref() != Some("InnoDB") {
+            let problem = format!("{cluster} doesn't replicate the rows of `{name}`");
+            warnings.push(refuse_or_warn(is_allowed, &problem, "use the engine InnoDB")?);
+        } else if !has_key(&table) {
+            let problem = format!("{cluster} needs a primary key, which `{name}` lacks");
+            warnings.push(refuse_or_warn(is_allowed, &problem, "add `#[dd(pk)]`")?);
+        }
+    }
+    Ok(warnings)
 }
 
 /// Fails or warns if `LOCK TABLES` can't keep all writers away from some work. With a host list, the

@@ -19,20 +19,19 @@ pub(crate) async fn respell(
     declared: &mut Table,
     actual: &Table,
 ) -> Result<(), Error> {
-    let canonical = |table: &mut Table| -> BTreeSet<String> {
-        expressions(table).into_iter().map(|sql| canonical_expression(sql)).collect()
-    };
-    let new = canonical(declared);
-    let old = canonical(&mut actual.clone());
+    let new = canonical_expressions(declared);
+    let old = canonical_expressions(&mut actual.clone());
     if old.is_empty() || new.is_subset(&old) {
         return Ok(());
     }
+
     let notes = explain(connection, new.union(&old).map(String::as_str).collect()).await?;
     for sql in expressions(declared) {
         let canonical = canonical_expression(sql);
-        let Some(note) = notes.get(&*canonical).filter(|_| !old.contains(&canonical)) else {
+        if old.contains(&canonical) {
             continue;
-        };
+        }
+        let Some(note) = notes.get(&*canonical) else { continue };
         if let Some(same) = old.iter().find(|old| notes.get(old.as_str()) == Some(note)) {
             sql.clone_from(same);
         }
@@ -55,6 +54,7 @@ pub(super) async fn respell_partitions(
     let (Some(key), Some(old_key)) = (sql::first_group(&new), sql::first_group(&old)) else {
         return Ok(());
     };
+
     clause.clone_from(&new);
     if key != old_key {
         let notes = explain(connection, vec![key, old_key]).await?;
@@ -62,16 +62,28 @@ pub(super) async fn respell_partitions(
             *clause = new.replacen(&format!("({key})"), &format!("({old_key})"), 1);
         }
     }
-    let bounds = new.split(" values less than ").skip(1).filter_map(sql::first_group);
+
+    evaluate_bounds(connection, clause, &new).await?;
+    if new.starts_with("partition by list") && !new.starts_with("partition by list columns") {
+        evaluate_lists(connection, clause).await?;
+    }
+    Ok(())
+}
+
+/// Replaces each computed `VALUES LESS THAN` bound in `clause` by its number. `canonical` is the
+/// same clause before its key was respelled.
+async fn evaluate_bounds(
+    connection: &mut Connection,
+    clause: &mut String,
+    canonical: &str,
+) -> Result<(), Error> {
+    let bounds = canonical.split(" values less than ").skip(1).filter_map(sql::first_group);
     let bounds: Vec<_> = bounds.filter(|bound| bound.contains(['(', '*', '+'])).collect();
     let queries: Vec<_> = bounds.iter().map(|bound| format!("SELECT ({bound})")).collect();
     for (bound, answer) in bounds.iter().zip(connection.query_each(DOING, &queries).await?) {
         if let Some(value) = answer.ok().and_then(|rows| rows.first()?.number(0)) {
             *clause = clause.replacen(&format!("than ({bound})"), &format!("than ({value})"), 1);
         }
-    }
-    if new.starts_with("partition by list") && !new.starts_with("partition by list columns") {
-        evaluate_lists(connection, clause).await?;
     }
     Ok(())
 }
@@ -83,6 +95,7 @@ async fn evaluate_lists(connection: &mut Connection, clause: &mut String) -> Res
     let lists = original.split(" values in").skip(1).filter_map(sql::first_group);
     let lists: Vec<_> =
         lists.filter(|list| list.contains(['(', '*', '+']) || list.contains("null")).collect();
+    // `CONCAT` is NULL if any item is, and `CONCAT_WS` skips such items. So `null` comes first.
     let query =
         |list| format!("SELECT CONCAT_WS(',', IF(CONCAT({list}) IS NULL, 'null', NULL), {list})");
     let queries: Vec<_> = lists.iter().map(query).collect();
@@ -94,20 +107,25 @@ async fn evaluate_lists(connection: &mut Connection, clause: &mut String) -> Res
     Ok(())
 }
 
+fn canonical_expressions(table: &mut Table) -> BTreeSet<String> {
+    expressions(table).into_iter().map(|sql| canonical_expression(sql)).collect()
+}
+
+/// Returns the expressions of a table's checks, generated columns, defaults and indexes.
 fn expressions(table: &mut Table) -> Vec<&mut String> {
-    let mut all: Vec<_> = table.checks.iter_mut().map(|check| &mut check.expression).collect();
+    let mut found: Vec<_> = table.checks.iter_mut().map(|check| &mut check.expression).collect();
     for column in &mut table.columns {
-        all.extend(column.generated.as_mut().map(|generated| &mut generated.expression));
+        found.extend(column.generated.as_mut().map(|generated| &mut generated.expression));
         if let Some(DefaultValue::Expression(sql)) = &mut column.default {
-            all.push(sql);
+            found.push(sql);
         }
     }
     for part in table.indexes.iter_mut().flat_map(|index| &mut index.parts) {
         if let IndexKey::Expression(sql) = &mut part.key {
-            all.push(sql);
+            found.push(sql);
         }
     }
-    all
+    found
 }
 
 /// Maps canonical expressions to the server's spelling. Rejected expressions are omitted.
@@ -121,15 +139,22 @@ async fn explain<'a>(
         .flat_map(|sql| [format!("EXPLAIN {format} {}", select(sql)), "SHOW WARNINGS".to_owned()])
         .collect();
     let answers = connection.query_each(DOING, &statements).await?;
-    let notes = expressions.into_iter().zip(answers.chunks(2)).filter_map(|(sql, answers)| {
-        let [Ok(_), Ok(notes)] = answers else { return None };
-        let mut note = notes.iter().find(|row| row.number(1) == Some(REWRITTEN_QUERY))?.text(2);
+
+    let mut notes = BTreeMap::new();
+    for (sql, answers) in expressions.into_iter().zip(answers.chunks(2)) {
+        let [Ok(_), Ok(warnings)] = answers else { continue };
+        let Some(row) = warnings.iter().find(|row| row.number(1) == Some(REWRITTEN_QUERY)) else {
+            continue;
+        };
+        let mut note = row.text(2);
         // Notes are utf8mb3, so they don't distinguish these characters.
         note.extend(sql.chars().filter(|c| c.len_utf8() == 4));
         // A truncated note could hide a difference.
-        note.contains("doudou_ddl_end").then_some((sql, note))
-    });
-    Ok(notes.collect())
+        if note.contains("doudou_ddl_end") {
+            notes.insert(sql, note);
+        }
+    }
+    Ok(notes)
 }
 
 /// Selects an expression from a stand-in table. Its two rows keep the optimiser from replacing the

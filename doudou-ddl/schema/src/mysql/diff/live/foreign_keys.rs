@@ -18,40 +18,52 @@ fn writes_columns(key: &ForeignKey) -> bool {
         || key.on_delete == Some(Action::SetNull)
 }
 
+/// Returns the reason why the server rejects a key whose action writes a column that a check uses.
 pub(super) fn checked_column_problem(
     table: &Table,
     key: &ForeignKey,
     server: &Server,
 ) -> Option<String> {
-    let is_forbidden = writes_columns(key) && (!server.is_mariadb() || server.mariadb(10, 11, 5));
+    let has_this_rule = !server.is_mariadb() || server.mariadb(10, 11, 5);
+    if !has_this_rule || !writes_columns(key) {
+        return None;
+    }
     let is_checked =
         |name: &&String| table.checks.iter().any(|check| uses(&check.expression, name));
-    let name = key.columns.iter().filter(|_| is_forbidden).find(is_checked)?;
+    let name = key.columns.iter().find(is_checked)?;
     Some(format!("its action changes `{name}`, which a check uses: remove the action or the check"))
 }
 
+/// Returns the reason why the server rejects a key on a generated column, or on the input of one.
 pub(super) fn generated_column_problem(
     table: &Table,
     key: &ForeignKey,
     server: &Server,
 ) -> Option<String> {
-    let excludes_stored = if server.is_mariadb() {
+    // Whether the key's actions are forbidden on the inputs of a stored column.
+    let protects_inputs = if server.is_mariadb() {
         writes_columns(key) && server.mariadb(10, 11, 5)
     } else {
         writes_columns(key) || key.on_delete == Some(Action::Cascade)
     };
-    table.columns.iter().find_map(|column| {
+
+    for column in &table.columns {
+        let Some(generated) = &column.generated else { continue };
         let name = &column.name;
-        let generated = column.generated.as_ref()?;
-        let is_key = key.columns.iter().any(|column| same_name(column, name));
-        if is_key && !generated.stored && !server.is_mariadb() {
+        let is_in_key = key.columns.iter().any(|own| same_name(own, name));
+        if is_in_key && !generated.stored && !server.is_mariadb() {
             return Some(format!("`{name}` is a virtual column: add `stored`"));
         }
-        let depends = generated.stored
-            && key.columns.iter().any(|column| uses(&generated.expression, column));
-        (is_key && writes_columns(key) || depends && excludes_stored)
-            .then(|| format!("its action affects the generated column `{name}`: remove the action"))
-    })
+
+        let has_input_in_key =
+            generated.stored && key.columns.iter().any(|own| uses(&generated.expression, own));
+        if (is_in_key && writes_columns(key)) || (has_input_in_key && protects_inputs) {
+            return Some(format!(
+                "its action affects the generated column `{name}`: remove the action"
+            ));
+        }
+    }
+    None
 }
 
 /// Returns the reason why an existing key prevents the change of its parent from `old` to `new`.
@@ -66,10 +78,17 @@ pub(super) fn lost_index_problem(
     if renamed.any(|name| key.references.iter().any(|referenced| same_name(referenced, name))) {
         return None;
     }
-    index_problem(key, new).filter(|_| index_problem(key, old).is_none()).or_else(|| {
-        uniqueness_problem(key, new)
-            .filter(|_| policy.unique_references && uniqueness_problem(key, old).is_none())
-    })
+
+    // A problem that the old table has too isn't caused by the change.
+    if let Some(problem) = index_problem(key, new)
+        && index_problem(key, old).is_none()
+    {
+        return Some(problem);
+    }
+    if policy.unique_references && uniqueness_problem(key, old).is_none() {
+        return uniqueness_problem(key, new);
+    }
+    None
 }
 
 /// Returns the reason why a table can't be on either side of a foreign key.
@@ -79,12 +98,13 @@ pub(super) fn storage_problem(table: &Table) -> Option<String> {
     if ignores_foreign_keys(engine) {
         return Some(format!("`{name}` uses {engine}, which has no foreign keys: use InnoDB"));
     }
-    (engine == "InnoDB" && table.is_partitioned()).then(|| {
-        format!(
+    if engine == "InnoDB" && table.is_partitioned() {
+        return Some(format!(
             "`{name}` is partitioned, and partitioned tables support no foreign keys: remove the \
              key, or remove the partitions with `#[dd(partition_by = \"\")]`"
-        )
-    })
+        ));
+    }
+    None
 }
 
 /// Returns the reason why the columns of two canonical tables can't form this foreign key.
@@ -95,12 +115,16 @@ pub(crate) fn column_problem(table: &Table, key: &ForeignKey, parent: &Table) ->
             return Some(format!("`{name}` has no column `{referenced}`"));
         };
         let column = table.column(own)?;
-        let (one, other) = match (&column.collation, &other.collation) {
-            _ if !is_compatible(&column.ty, &other.ty) => {
-                (column.ty.to_string(), other.ty.to_string())
-            }
-            (Some(one), Some(other)) if one != other => (one.clone(), other.clone()),
-            _ => continue,
+
+        // The message shows the two types, or else the two collations.
+        let (one, other) = if !is_compatible(&column.ty, &other.ty) {
+            (column.ty.to_string(), other.ty.to_string())
+        } else if let (Some(one), Some(other)) = (&column.collation, &other.collation)
+            && one != other
+        {
+            (one.clone(), other.clone())
+        } else {
+            continue;
         };
         return Some(format!(
             "`{own}` is {one}, but `{name}`.`{referenced}` is {other}: make them equal"
@@ -109,26 +133,31 @@ pub(crate) fn column_problem(table: &Table, key: &ForeignKey, parent: &Table) ->
     index_problem(key, parent)
 }
 
+/// Returns a message if `parent` has no index for the referenced columns.
 fn index_problem(key: &ForeignKey, parent: &Table) -> Option<String> {
+    if leading_indexes(key, parent).next().is_some() {
+        return None;
+    }
     let name = &parent.name;
     let columns = key.references.join(", ");
-    let indexed = leading_indexes(key, parent).next().is_some();
-    (!indexed).then(|| format!("`{name}` has no index on ({columns}): add a unique index"))
+    Some(format!("`{name}` has no index on ({columns}): add a unique index"))
 }
 
+/// Returns a message if the referenced columns are not exactly those of a unique key of `parent`.
 pub(super) fn uniqueness_problem(key: &ForeignKey, parent: &Table) -> Option<String> {
-    let unique = leading_indexes(key, parent).any(|index| {
+    let is_unique = leading_indexes(key, parent).any(|index| {
         matches!(index.kind, IndexKind::Primary | IndexKind::Unique)
             && index.parts.len() == key.references.len()
     });
-    (!unique).then(|| {
-        format!(
-            "since MySQL 8.4 a foreign key must reference a whole unique key: write \
-             `#[dd(unique)]` on ({}) of `{}`, or turn off restrict_fk_on_non_standard_key",
-            key.references.join(", "),
-            parent.name
-        )
-    })
+    if is_unique {
+        return None;
+    }
+    Some(format!(
+        "since MySQL 8.4 a foreign key must reference a whole unique key: write \
+         `#[dd(unique)]` on ({}) of `{}`, or turn off restrict_fk_on_non_standard_key",
+        key.references.join(", "),
+        parent.name
+    ))
 }
 
 /// Returns the indexes that start with the whole referenced columns.

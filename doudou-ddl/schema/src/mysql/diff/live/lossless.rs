@@ -17,15 +17,21 @@ pub(super) fn permit(plan: &mut Plan, tables: &[Table], existing: &Schema, serve
             let Some(field) = new.column(name) else { continue };
             let mut names = field.renamed_from.iter().chain([&field.name]);
             let stored = existing(new).and_then(|old| names.find_map(|name| old.column(name)));
-            change.is_permitted |= change.allow == Some(Allow::DataLoss)
-                && change.risk == Risk::LosesData
-                && change.at_stake.as_ref().is_some_and(|stake| stake.rows == Some(0))
-                && stored.is_some_and(|stored| is_count_complete(stored, field));
+            let Some(stored) = stored else { continue };
+
+            let needs_permission =
+                change.allow == Some(Allow::DataLoss) && change.risk == Risk::LosesData;
+            let changes_no_row =
+                change.at_stake.as_ref().is_some_and(|stake| stake.rows == Some(0));
+            if needs_permission && changes_no_row && is_count_complete(stored, field) {
+                change.is_permitted = true;
+            }
         }
     }
 }
 
-/// The count misses the next value of a counter, and compares floats by their shortest spelling.
+/// Whether a count of 0 proves that nothing is lost. The count misses the next value of a counter,
+/// and compares floats by their shortest spelling.
 fn is_count_complete(stored: &Column, field: &Column) -> bool {
     let is_float = |column: &Column| matches!(column.ty, ColumnType::Float { .. });
     !field.auto_increment && !is_float(stored) && !is_float(field)

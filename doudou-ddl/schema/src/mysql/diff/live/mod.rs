@@ -27,7 +27,8 @@ use crate::mysql::steps::Steps;
 use crate::mysql::{inspect, naming, sql};
 use crate::plan::wording::example;
 use crate::plan::{
-    Allow, AtStake, Cause, Change, Effect, Error, Estimate, Kept, Options, Plan, Risk, rendered,
+    Allow, AtStake, Cause, Change, Effect, Error, Estimate, Kept, Options, Plan, Refusal, Risk,
+    rendered,
 };
 
 /// A plan and the tables that it can't cover.
@@ -67,6 +68,7 @@ pub(crate) async fn typed_plan(
     let mut inspected = inspect::read(connection, desired).await?;
     let server = connection.server().clone();
     let naming = naming(&server);
+    // A view that is gone before the plan runs doesn't conflict with the table that gets its name.
     inspected
         .schema
         .views
@@ -76,6 +78,8 @@ pub(crate) async fn typed_plan(
         return Err(Error::Unreadable(unreadable));
     }
     zone::check(connection, desired, &inspected.schema, options).await?;
+
+    // The first comparison needs no query, and usually finds nothing to do.
     let desired = &*keep_implicit(connection, desired, &inspected.schema);
     let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
@@ -89,10 +93,11 @@ pub(crate) async fn typed_plan(
         return Ok((plan, inspected.inexpressible));
     }
 
+    // The differing tables are compared again in the server's own spelling.
     let tables = completed.tables.iter().cloned().map(Cow::into_owned).collect();
     let declared = Schema { tables, views: Vec::new() };
     let tables = changed(&plan, &declared, &server);
-    let (respelled, mut refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
+    let (respelled, refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
     plan = compare(&respelled)?;
     if let Some(remembered) = &mut connection.remembered {
         remembered.watch(&naming, &plan);
@@ -103,16 +108,10 @@ pub(crate) async fn typed_plan(
     if !conflicts.is_empty() {
         return Err(Error::Conflicts(conflicts));
     }
-    // A table that differed only in spelling needs no statement, so its rejection doesn't matter.
     let tables = changed(&plan, &declared, &server);
-    let names = by_name(&tables);
-    refusals.retain(|refusal| names.contains_key(&*refusal.table));
-    if refusals.is_empty() {
-        refusals = trial::check_omitted_parts(connection, &tables).await?;
-    }
-    if !refusals.is_empty() {
-        return Err(Error::Definitions(refusals));
-    }
+    check_definitions(connection, &tables, refusals).await?;
+
+    // The definitions are valid. The remaining risks depend on the rows.
     count_rows(connection, &mut plan, options).await?;
     let existing = inspected.schema.matcher(&server);
     for table in &tables {
@@ -124,6 +123,8 @@ pub(crate) async fn typed_plan(
     if options.proves_lossless && connection.session.node.galera.is_none() {
         lossless::permit(&mut plan, &tables, &inspected.schema, &server);
     }
+
+    // The connection keeps the steps, which say how each statement will run and what it costs.
     let spellings = Spellings::new(declared.tables.iter(), &server, options);
     connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server, &spellings);
     if connection.session.node.galera.is_some() {
@@ -131,6 +132,22 @@ pub(crate) async fn typed_plan(
     }
     connection.measure_plan().await?;
     Ok((plan, inspected.inexpressible))
+}
+
+/// Fails if the server rejects one of the `tables` that the plan changes. `refusals` are those of
+/// the earlier trial.
+async fn check_definitions(
+    connection: &mut Connection,
+    tables: &[Table],
+    mut refusals: Vec<Refusal>,
+) -> Result<(), Error> {
+    // A table that differed only in spelling needs no statement, so its rejection doesn't matter.
+    let names = by_name(tables);
+    refusals.retain(|refusal| names.contains_key(&*refusal.table));
+    if refusals.is_empty() {
+        refusals = trial::check_omitted_parts(connection, tables).await?;
+    }
+    if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
 }
 
 /// Returns the entries for which a struct exists.
@@ -179,78 +196,114 @@ async fn count_rows(
     if plan.is_empty() {
         return Ok(());
     }
-    let mut queries = Vec::new();
-    let is_counted =
-        |change: &Change| !options.skips_drop_counts || change.allow != Some(Allow::Drop);
-    for stake in plan
-        .changes()
-        .filter(|change| is_counted(change))
-        .filter_map(|change| change.at_stake.as_ref())
-    {
-        queries.push(stake.query.clone());
-        queries.extend(heeds_warnings(stake).then(|| "SHOW WARNINGS".to_owned()));
-    }
+    let mut queries = count_queries(plan, options);
     let counted = queries.len();
-    let existing: BTreeSet<String> = plan
-        .statements
-        .iter()
-        .filter(|statement| statement.effect() != Effect::Create)
-        .map(|statement| sql::string(&connection.server().table_key(&statement.table)))
-        .collect();
-    if !existing.is_empty() {
-        if connection.server().mysql(8, 0, 0) {
-            // Otherwise the sizes may be a day old.
-            queries.push("SET information_schema_stats_expiry = 0".to_owned());
-        }
-        let names = existing.into_iter().collect::<Vec<_>>().join(", ");
-        queries.push(format!(
-            "SELECT table_name, table_rows, data_length + index_length \
-             FROM information_schema.tables \
-             WHERE table_schema = DATABASE() AND table_name IN ({names})"
-        ));
-    }
+    queries.extend(size_queries(plan, connection.server()));
     let mut answers = connection.query_each("counting rows", &queries).await?;
-    let sizes = answers.split_off(counted.min(answers.len())).pop();
-    let sizes: HashMap<String, Estimate> = sizes
-        .and_then(Result::ok)
-        .unwrap_or_default()
-        .iter()
-        .filter_map(|row| {
-            Some((
-                connection.server().table_key(&row.text(0)),
-                Estimate { rows: row.number(1)?, bytes: row.number(2)? },
-            ))
-        })
-        .collect();
+
+    // The sizes are the last answer after the counts. If that query fails, there are no estimates.
+    let server = connection.server();
+    let sizes = match answers.split_off(counted.min(answers.len())).pop() {
+        Some(Ok(rows)) => read_sizes(&rows, server),
+        _ => HashMap::new(),
+    };
+
+    // The changes are visited in the same order as in `count_queries`.
     let mut counts = answers.iter();
     for statement in &mut plan.statements {
-        statement.estimate = sizes.get(&connection.server().table_key(&statement.table)).copied();
-        for change in statement.changes.iter_mut().filter(|change| is_counted(change)) {
-            let Some(stake) = &mut change.at_stake else { continue };
-            let has_warnings = heeds_warnings(stake);
-            match counts.next().map(Result::as_deref) {
-                Some(Ok([row, ..])) => {
-                    stake.rows = row.number(0);
-                    stake.remark.extend(row.bytes(1).map(|_| example(&row.text(1))));
-                }
-                Some(Err(error)) => stake.remark += &format!(" ({})", error::describe(error)),
-                _ => {}
-            }
-            match (change.allow, stake.rows) {
-                // No flag allows a loss in uncounted rows.
-                (Some(Allow::DataLoss), None) => change.allow = None,
-                (Some(Allow::DataLoss), Some(1..)) => change.risk = Risk::LosesData,
-                _ => {}
-            }
-            if has_warnings
-                && let Some(Ok(warnings)) = counts.next()
-                && stake.rows == Some(0)
-                && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))
-            {
-                stake.rows = None;
-                stake.remark += &format!(" ({})", warning.text(2));
+        statement.estimate = sizes.get(&server.table_key(&statement.table)).copied();
+        for change in &mut statement.changes {
+            if is_counted(change, options) {
+                read_count(change, &mut counts);
             }
         }
     }
     Ok(())
+}
+
+fn is_counted(change: &Change, options: &Options) -> bool {
+    !options.skips_drop_counts || change.allow != Some(Allow::Drop)
+}
+
+/// Returns the queries for the rows at stake, each followed by `SHOW WARNINGS` if those matter.
+fn count_queries(plan: &Plan, options: &Options) -> Vec<String> {
+    let mut queries = Vec::new();
+    for change in plan.changes().filter(|change| is_counted(change, options)) {
+        let Some(stake) = &change.at_stake else { continue };
+        queries.push(stake.query.clone());
+        if heeds_warnings(stake) {
+            queries.push("SHOW WARNINGS".to_owned());
+        }
+    }
+    queries
+}
+
+/// Stores the result of a change's count. Takes one of the `answers` for each query that
+/// [`count_queries`] has for the change.
+fn read_count(change: &mut Change, answers: &mut std::slice::Iter<'_, sqlx::Result<Vec<Row>>>) {
+    let Some(stake) = &mut change.at_stake else { return };
+    match answers.next().map(Result::as_deref) {
+        Some(Ok([row, ..])) => {
+            stake.rows = row.number(0);
+            if row.bytes(1).is_some() {
+                stake.remark += &example(&row.text(1));
+            }
+        }
+        Some(Err(error)) => stake.remark += &format!(" ({})", error::describe(error)),
+        _ => {}
+    }
+
+    match (change.allow, stake.rows) {
+        // No flag allows a loss in uncounted rows.
+        (Some(Allow::DataLoss), None) => change.allow = None,
+        (Some(Allow::DataLoss), Some(1..)) => change.risk = Risk::LosesData,
+        _ => {}
+    }
+
+    // A query only warns of an invalid value, so a count of 0 proves nothing then.
+    if heeds_warnings(stake)
+        && let Some(Ok(warnings)) = answers.next()
+        && stake.rows == Some(0)
+        && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))
+    {
+        stake.rows = None;
+        stake.remark += &format!(" ({})", warning.text(2));
+    }
+}
+
+/// Returns the statements that read the sizes of the plan's existing tables. The last has the rows.
+fn size_queries(plan: &Plan, server: &Server) -> Vec<String> {
+    let existing: BTreeSet<String> = plan
+        .statements
+        .iter()
+        .filter(|statement| statement.effect() != Effect::Create)
+        .map(|statement| sql::string(&server.table_key(&statement.table)))
+        .collect();
+    if existing.is_empty() {
+        return Vec::new();
+    }
+
+    let mut queries = Vec::new();
+    if server.mysql(8, 0, 0) {
+        // Otherwise the sizes may be a day old.
+        queries.push("SET information_schema_stats_expiry = 0".to_owned());
+    }
+    let names = existing.into_iter().collect::<Vec<_>>().join(", ");
+    queries.push(format!(
+        "SELECT table_name, table_rows, data_length + index_length \
+         FROM information_schema.tables \
+         WHERE table_schema = DATABASE() AND table_name IN ({names})"
+    ));
+    queries
+}
+
+/// Returns the result of [`size_queries`], by [`Server::table_key`].
+fn read_sizes(rows: &[Row], server: &Server) -> HashMap<String, Estimate> {
+    let mut sizes = HashMap::new();
+    for row in rows {
+        if let (Some(rows), Some(bytes)) = (row.number(1), row.number(2)) {
+            sizes.insert(server.table_key(&row.text(0)), Estimate { rows, bytes });
+        }
+    }
+    sizes
 }

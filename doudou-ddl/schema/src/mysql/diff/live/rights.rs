@@ -1,4 +1,4 @@
-//! Checks that the account may finish a plan before that drops a foreign key for a while.
+//! Checks that the account may finish a plan, before the plan drops a foreign key temporarily.
 //!
 //! The grant tables don't show all that roles and patterns allow, so the server is asked: it gets
 //! each statement with a mistake that it finds only after it has checked the rights.
@@ -22,18 +22,14 @@ pub(crate) async fn check(
     plan: &Plan,
     apply: &ApplyOptions,
 ) -> Result<(), Error> {
-    let has_key = |statement: &Statement, except: Sign| {
-        let mut changes = statement.changes.iter().filter(|change| change.sign() != except);
-        changes.any(|change| matches!(change.object(), Object::ForeignKey(_)))
-    };
-    let first = plan.statements.iter().position(|statement| has_key(statement, Sign::Add));
-    let last = plan.statements.iter().rposition(|statement| has_key(statement, Sign::Remove));
-    let between = first.zip(last).and_then(|(first, last)| plan.statements.get(first + 1..=last));
+    let critical = while_key_is_missing(plan);
+
     let may_copy = matches!(apply.algorithm, None | Some(Algorithm::Default | Algorithm::Copy));
-    if between
-        .and_then(<[_]>::last)
-        .is_some_and(|last| last.alter && connection.steps.is_locked(last))
-        && (!may_copy || apply.lock == Some(Lock::None))
+    let may_block_writes = may_copy && apply.lock != Some(Lock::None);
+    if let Some(addition) = critical.last()
+        && addition.alter
+        && connection.steps.is_locked(addition)
+        && !may_block_writes
     {
         return Err(Error::Options(
             "nothing was changed: the plan must drop a foreign key and add it again, which blocks \
@@ -41,24 +37,50 @@ pub(crate) async fn check(
                 .to_owned(),
         ));
     }
-    let probes = between
-        .unwrap_or_default()
-        .iter()
-        .filter_map(|statement| Some((statement, probe(statement)?)));
-    let (statements, probes): (Vec<_>, Vec<_>) = probes.unzip();
+
+    let mut statements = Vec::new();
+    let mut probes = Vec::new();
+    for statement in critical {
+        if let Some(probe) = probe(statement) {
+            statements.push(statement);
+            probes.push(probe);
+        }
+    }
     let answers = connection.query_each("checking the rights", &probes).await?;
-    let refusals = statements.iter().zip(answers).filter_map(|(statement, answer)| {
-        let error = answer
-            .err()
-            .filter(|error| error::code(error).is_some_and(|code| DENIED.contains(&code)))?;
-        let message = format!(
-            "{}; grant it, because a dropped foreign key could not be added again",
-            error::describe(&error)
-        );
-        Some(Refusal { table: statement.table.clone(), message })
-    });
-    let refusals: Vec<_> = refusals.collect();
+
+    // Every probe fails. Only the code of its error tells whether a right is missing.
+    let mut refusals = Vec::new();
+    for (statement, answer) in statements.into_iter().zip(answers) {
+        if let Err(error) = answer
+            && error::code(&error).is_some_and(|code| DENIED.contains(&code))
+        {
+            let message = format!(
+                "{}; grant it, because a dropped foreign key could not be added again",
+                error::describe(&error)
+            );
+            refusals.push(Refusal { table: statement.table.clone(), message });
+        }
+    }
     if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
+}
+
+/// Returns the statements after the first that drops a foreign key, up to and including the last
+/// that adds one. A key that is suspended or restored counts as both.
+fn while_key_is_missing(plan: &Plan) -> &[Statement] {
+    let statements = &plan.statements;
+    let first_drop = statements.iter().position(|statement| changes_key(statement, Sign::Add));
+    let last_addition =
+        statements.iter().rposition(|statement| changes_key(statement, Sign::Remove));
+    match (first_drop, last_addition) {
+        (Some(first), Some(last)) if first < last => &statements[first + 1..=last],
+        _ => &[],
+    }
+}
+
+/// Whether a statement has a change of a foreign key with any other sign than `except`.
+fn changes_key(statement: &Statement, except: Sign) -> bool {
+    let mut changes = statement.changes.iter().filter(|change| change.sign() != except);
+    changes.any(|change| matches!(change.object(), Object::ForeignKey(_)))
 }
 
 /// Returns a statement that needs the same rights, and that fails for a duplicate column.
@@ -68,7 +90,10 @@ fn probe(statement: &Statement) -> Option<String> {
     if statement.alter {
         return Some(format!("{sql}, ADD ({TWICE})"));
     }
+    if statement.effect() != Effect::Create {
+        return None;
+    }
     let open = lexer::code(sql, Syntax::BACKTICKS).find(|token| token.is("("))?;
     let (head, columns) = sql.split_at(open.range().end);
-    (statement.effect() == Effect::Create).then(|| format!("{head}{TWICE}, {columns}"))
+    Some(format!("{head}{TWICE}, {columns}"))
 }

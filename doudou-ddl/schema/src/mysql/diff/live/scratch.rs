@@ -38,36 +38,24 @@ pub(crate) async fn validate(
     declared: &Schema,
 ) -> Result<(), Error> {
     let server = connection.server().clone();
-    // If the first statement fails, nothing has changed.
-    let mut later = HashMap::<_, Vec<_>>::new();
-    for statement in plan.statements.iter().skip(1) {
-        later.entry(server.table_key(&statement.table)).or_default().extend(&statement.changes);
-    }
-    let needs_trial = |table: &&Table| {
-        let mut changes = later.get(&server.table_key(&table.name)).into_iter().flatten();
-        changes.any(|change| is_relevant(change, table))
-            && trial::has_omitted_parts(table)
-            && is_local(table, &server)
-    };
     let remove = format!("DROP TABLE IF EXISTS {SCRATCH}");
     let mut refusals = Vec::new();
-    for table in declared.tables.iter().filter(needs_trial) {
-        let mut copy = table.clone();
-        SCRATCH.clone_into(&mut copy.name);
-        // Constraint names are unique in the database.
-        copy.checks.clear();
-        copy.indexes = trial::with_implicit_indexes(table, &server);
-        let create = sql::create_table(&copy, false, &server);
+    for table in tables_to_try(plan, declared, &server) {
+        let create = create_copy(table, &server);
         reserve(connection).await;
         // The batch stops at its first error, so nothing is created that can't be dropped.
         let answer = connection.query(format!("{remove}; {create}; {remove}")).await;
         release(connection).await;
+
         let Some(error) = answer.error else { continue };
         if error::is_lost(&error) {
             return Err(Error::server(DOING, &error));
         }
         let message = error::describe(&error);
-        if answer.sets.len() != 1 || trial::is_about_temporary(&error) {
+        // The definition is at fault only if `CREATE TABLE` failed, which is the second statement,
+        // and not for a missing privilege or a read-only server.
+        let creation_failed = answer.sets.len() == 1;
+        if !creation_failed || trial::is_about_temporary(&error) {
             connection.warn(format!("continuing without {DOING}: {message}"));
             break;
         }
@@ -77,6 +65,38 @@ pub(crate) async fn validate(
     if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
 }
 
+/// Returns the declared tables that need a trial on an ordinary table.
+fn tables_to_try<'a>(plan: &Plan, declared: &'a Schema, server: &Server) -> Vec<&'a Table> {
+    // The first statement needs no trial: if it fails, nothing has changed.
+    let mut later: HashMap<String, Vec<&Change>> = HashMap::new();
+    for statement in plan.statements.iter().skip(1) {
+        later.entry(server.table_key(&statement.table)).or_default().extend(&statement.changes);
+    }
+
+    let mut tables = Vec::new();
+    for table in &declared.tables {
+        let Some(changes) = later.get(&server.table_key(&table.name)) else { continue };
+        if changes.iter().any(|change| is_relevant(change, table))
+            && trial::has_omitted_parts(table)
+            && is_local(table, server)
+        {
+            tables.push(table);
+        }
+    }
+    tables
+}
+
+/// Returns the statement that creates `table` as [`SCRATCH`], without its constraints.
+fn create_copy(table: &Table, server: &Server) -> String {
+    let mut copy = table.clone();
+    SCRATCH.clone_into(&mut copy.name);
+    // Constraint names are unique in the database.
+    copy.checks.clear();
+    copy.indexes = trial::with_implicit_indexes(table, server);
+    sql::create_table(&copy, false, server)
+}
+
+/// Whether a change concerns a part that the trial on a temporary table omits.
 fn is_relevant(change: &Change, table: &Table) -> bool {
     match change.object() {
         Object::Table

@@ -21,19 +21,25 @@ pub(crate) fn keep_implicit<'a>(
     if !connection.session.overrides_timestamps {
         return Cow::Borrowed(declared);
     }
+
+    // `legacy` is the server as other sessions see it, with the setting off.
     let server = connection.server();
     let legacy = Server { explicit_timestamps: false, ..server.clone() };
     let actual = after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
+
     let mut declared = declared.clone();
     for table in &mut declared.tables {
         let Some(old) = existing(table).map(|old| canonical(old, server)) else { continue };
         let implied = canonical(table, &legacy);
         for column in &mut table.columns {
-            if let (ColumnType::Timestamp(_), None) = (&column.ty, &column.default)
-                && let Some((old, implied)) =
-                    old.column(&column.name).zip(implied.column(&column.name))
-                && (&old.default, old.on_update) == (&implied.default, implied.on_update)
+            // Only a default that the server would add itself is kept. Any other is a difference.
+            if matches!(column.ty, ColumnType::Timestamp(_))
+                && column.default.is_none()
+                && let Some(old) = old.column(&column.name)
+                && let Some(implied) = implied.column(&column.name)
+                && old.default == implied.default
+                && old.on_update == implied.on_update
             {
                 column.default = old.default.clone();
                 column.on_update = old.on_update;

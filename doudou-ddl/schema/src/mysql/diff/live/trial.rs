@@ -29,8 +29,11 @@ pub async fn ask(
     connection: &mut Connection,
     tables: &[Table],
 ) -> Result<Vec<Result<Table, Refusal>>, Error> {
-    let results = try_each(connection, tables).await?.into_iter().zip(tables);
-    Ok(results.map(|(result, table)| Ok(result?.unwrap_or_else(|| table.clone()))).collect())
+    let mut results = Vec::new();
+    for (result, declared) in try_each(connection, tables).await?.into_iter().zip(tables) {
+        results.push(result.map(|shown| shown.unwrap_or_else(|| declared.clone())));
+    }
+    Ok(results)
 }
 
 /// Returns all tables in the server's spelling, and the server's refusals. A table without a
@@ -45,10 +48,13 @@ pub(crate) async fn respell(
     let mut respelled = Vec::new();
     let mut refusals = Vec::new();
     for (result, declared) in try_each(connection, tables).await?.into_iter().zip(tables) {
-        let shown = result.unwrap_or_else(|refusal| {
-            refusals.push(refusal);
-            None
-        });
+        let shown = match result {
+            Ok(shown) => shown,
+            Err(refusal) => {
+                refusals.push(refusal);
+                None
+            }
+        };
         let untried = shown.is_none();
         let mut table = shown.unwrap_or_else(|| declared.clone());
         if let Some(actual) = existing(declared) {
@@ -79,13 +85,20 @@ pub(super) async fn check_omitted_parts(
         .flat_map(|&table| [create(table.clone(), connection.server()), drop_trial()])
         .collect();
     let answers = connection.query_each(DOING, &statements).await?;
-    let refusals = tables.iter().zip(answers.iter().step_by(2)).filter_map(|(table, answer)| {
-        let error = answer.as_ref().err()?;
-        INVALID.contains(&error::code(error)?).then(|| refusal(table, &error::describe(error)))
-    });
-    Ok(refusals.collect())
+
+    // Each table has two answers, and the first is for its creation.
+    let mut refusals = Vec::new();
+    for (table, answer) in tables.iter().zip(answers.iter().step_by(2)) {
+        if let Err(error) = answer
+            && error::code(error).is_some_and(|code| INVALID.contains(&code))
+        {
+            refusals.push(refusal(table, &error::describe(error)));
+        }
+    }
+    Ok(refusals)
 }
 
+/// Whether a table has parts that [`ask`] may leave out of its trial.
 pub(super) fn has_omitted_parts(table: &Table) -> bool {
     table.is_partitioned()
         || !table.options.more.is_empty()
@@ -113,6 +126,8 @@ async fn try_each(
         );
         return Ok(tables.iter().map(|_| Ok(None)).collect());
     }
+
+    // A definition that the connection remembers needs no second trial.
     let server = connection.server().clone();
     let creates: Vec<_> =
         tables.iter().map(|table| create(as_temporary(table, &server), &server)).collect();
@@ -138,7 +153,10 @@ async fn try_each(
         if let (Ok(Some(shown)), Some(remembered)) = (&shown, &mut connection.remembered) {
             remembered.insert_trial(create, shown);
         }
-        results.push(shown.map(|shown| Some(merge(table, shown?, &server))));
+        results.push(match shown {
+            Ok(Some(shown)) => Ok(Some(merge(table, shown, &server))),
+            unknown_or_refused => unknown_or_refused,
+        });
     }
     Ok(results)
 }
@@ -173,6 +191,7 @@ fn drop_trial() -> String {
     format!("DROP TEMPORARY TABLE IF EXISTS {TRIAL}")
 }
 
+/// Returns the statement that creates `table` as the temporary table.
 fn create(mut table: Table, server: &Server) -> String {
     TRIAL.clone_into(&mut table.name);
     // Temporary tables have a default engine of their own.
@@ -188,7 +207,7 @@ fn is_special(kind: IndexKind) -> bool {
 fn as_temporary(declared: &Table, server: &Server) -> Table {
     let mut table = declared.clone();
     table.partitioning = None;
-    // These two formats limit the key length to 767 bytes.
+    // Only these two formats stay, because they limit the key length to 767 bytes.
     table.options.row_format.take_if(|format| {
         !["COMPACT", "REDUNDANT"].iter().any(|row_format| row_format.eq_ignore_ascii_case(format))
     });
@@ -206,6 +225,8 @@ fn merge(declared: &Table, mut shown: Table, server: &Server) -> Table {
     if declared.primary_key.is_none() {
         shown.remove_generated_key(server);
     }
+
+    // The trial lacks some indexes and their options, so only the expressions are taken from it.
     let mut table = declared.clone();
     for index in &mut table.indexes {
         let Some(answer) = shown.index(&index.name) else { continue };
@@ -215,6 +236,7 @@ fn merge(declared: &Table, mut shown: Table, server: &Server) -> Table {
             }
         }
     }
+
     table.columns = shown.columns;
     for column in &mut table.columns {
         if let Some(declared) = declared.column(&column.name) {
@@ -222,6 +244,8 @@ fn merge(declared: &Table, mut shown: Table, server: &Server) -> Table {
             unicode::restore(column, declared);
         }
     }
+
+    // The names that the server has generated for the trial say nothing about the real table.
     table.checks = shown.checks;
     for check in &mut table.checks {
         check.name = check.name.take().filter(|name| !is_generated_name(name, declared, server));
@@ -231,10 +255,11 @@ fn merge(declared: &Table, mut shown: Table, server: &Server) -> Table {
 
 /// Whether the name of a check constraint was generated by the server.
 fn is_generated_name(name: &str, declared: &Table, server: &Server) -> bool {
-    let own = if server.is_mariadb() { "CONSTRAINT_".to_owned() } else { format!("{TRIAL}_chk_") };
-    let number = name.strip_prefix(&*own).is_some_and(|rest| rest.parse::<u32>().is_ok());
-    let named = |other: &Option<String>| other.as_deref().is_some_and(|n| same_name(n, name));
-    number && !declared.checks.iter().any(|check| named(&check.name))
+    let prefix =
+        if server.is_mariadb() { "CONSTRAINT_".to_owned() } else { format!("{TRIAL}_chk_") };
+    let is_numbered = name.strip_prefix(&*prefix).is_some_and(|rest| rest.parse::<u32>().is_ok());
+    let mut stated = declared.checks.iter().filter_map(|check| check.name.as_deref());
+    is_numbered && !stated.any(|stated| same_name(stated, name))
 }
 
 /// Whether an error concerns temporary tables rather than the definition: a missing privilege, a

@@ -129,7 +129,8 @@ impl Modules {
             }
         }
 
-        // Any visible glob may re-export an item. Globs aren't searched for a module.
+        // Any other module may re-export the target with a glob. That search is only for items,
+        // because private modules are too common to repeat it for each of them.
         if !matches!(target, Target::Item(_)) {
             return None;
         }

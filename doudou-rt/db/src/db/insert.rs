@@ -74,12 +74,15 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
 /// It is `None` if the column has no default, or one that only the database can compute.
 fn declared_default(shape: &Shape, at: usize, column: &Column) -> Option<Change> {
     let declared = &shape.columns()[at];
+    // Prefer the literal as this backend reads it. The declaration supplies the literals that the
+    // backend classifies as computed, such as a boolean on PostgreSQL.
     let literal = match &column.default {
         Some(Initial::Literal(text)) => Some(text.clone()),
         _ => declared.literal_default(),
     };
     if let Some(text) = literal {
         let value = match column.ty {
+            // `coerce` converts text to the column's type, but rejects text for a boolean.
             Type::Bool => Bound::Integer((text != "0").into()),
             _ => Bound::Text(text),
         };

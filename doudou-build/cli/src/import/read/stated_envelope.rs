@@ -105,6 +105,8 @@ fn defaults(extension: &Value) -> Vec<ErrorDefault> {
     }
     for (name, code) in members(&extension["errors"]) {
         let Ok(status) = name.parse::<u64>() else { continue };
+        // An error without an entry gets its status as its code, as a number or as a string. So
+        // such a code needs no entry.
         if is_code(code) && *code != status && code != name {
             defaults.push(ErrorDefault {
                 status: Some(status),

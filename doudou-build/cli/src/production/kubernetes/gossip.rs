@@ -133,6 +133,8 @@ fn key(service: &Service<'_>) -> Result<Option<Key>> {
     };
     let code: String = manifest.lines().filter_map(|line| line.split(" #").next()).collect();
     let secret = Secret::read(&Kubectl::new(&service.settings.destination), &service.name)?;
+    // Predict the secret after a deployment. As in `Secret::merge`, an entry in the service's files
+    // replaces the stored value, and an empty entry removes it.
     let own_key = match service.settings.secret.get(GOSSIP_KEY) {
         Some(entry) => Some(&entry.value),
         None => secret.values.get(GOSSIP_KEY),
@@ -142,6 +144,7 @@ fn key(service: &Service<'_>) -> Result<Option<Key>> {
         // The manifest sets the variable itself.
         return Ok(None);
     }
+    // The service's secret is last in the generated `envFrom`, so its key overrides the shared one.
     if let Some(key) = own_key
         && !key.is_empty()
     {

@@ -193,6 +193,7 @@ pub fn index(index: &Index, server: &Server) -> String {
     if let Some(column) = condition_column(index, server)
         && let Some(last) = parts.last_mut()
     {
+        // The last part is the condition's expression (see `Index::condition`).
         *last = column.into();
     }
     let words = words_column(index, server);

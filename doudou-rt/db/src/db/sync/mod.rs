@@ -304,6 +304,7 @@ impl Db {
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
         let options = &self.0.shared.options;
         let mut connection = self.admin().await?;
+        // The time zone is checked first, so a mismatch fails before any table is changed.
         let zone = self.compare_zone(&mut connection, sync).await?;
 
         // No table is changed in a protected database, nor by a development run in production.
@@ -348,6 +349,8 @@ impl Db {
         sync.conclude(&survey, has_failed, options.window());
 
         if sync.release.is_recorded() {
+            // Record the time zone before the version counts as started. Otherwise another instance
+            // could conclude that the service has stored times in an unknown zone.
             let recorded = zone.record(&mut connection, sync.release.tables()).await;
             recorded.map_err(failed)?.into_iter().for_each(warn_once);
             sync.release.mark_running(&mut connection).await.map_err(failed)?;

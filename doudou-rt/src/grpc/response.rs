@@ -30,6 +30,9 @@ impl Rpc {
 
 /// Converts a route's HTTP response to the gRPC response message. Returns a gRPC error if the HTTP
 /// status is not one of the method's declared results.
+///
+/// The response of a streaming method always becomes an error. If it had started a stream, the
+/// caller would have passed it to [`messages`](super::stream::messages) instead.
 pub(crate) fn message(rpc: &Rpc, head: &Parts, body: Bytes) -> Result<Bytes, ConnectError> {
     let code = head.status.as_u16();
     if rpc.is_stream || !rpc.results.iter().any(|(statuses, _)| statuses.contains(&code)) {

@@ -292,8 +292,10 @@ fn problem_enum_name(after_derive: &str) -> Option<&str> {
     after_keyword.split([' ', '<', '{']).next()
 }
 
-/// Finds the implementations of other frameworks' traits, by the name of their type. The files are
-/// searched as text, so a header must be on one line.
+/// Finds the implementations of other frameworks' traits, by the name of their type.
+///
+/// They may be in modules that the build script hasn't parsed, and parsing all files at each build
+/// would be slow. So the files are searched as text, and a header must be on one line.
 fn foreign_impls(files: &Files) -> BTreeMap<&str, Vec<ForeignImpl<'_>>> {
     let mut found = BTreeMap::<_, Vec<_>>::new();
     for (file, text) in files.iter() {

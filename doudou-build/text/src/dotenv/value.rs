@@ -69,7 +69,10 @@ impl<'a> ValueReader<'a> {
         }
     }
 
-    /// Reads adjacent quoted parts as a shell does, so `'it'\''s'` is one value.
+    /// Reads a quoted value. Adjacent parts are joined as in a shell, so `'it'\''s'` is one value.
+    ///
+    /// The escapes differ from a shell's. They are those of dotenvy, which earlier versions used,
+    /// plus the `\r` of godotenv.
     fn quoted(&mut self, rest: &mut &str) -> Option<()> {
         let mut quote = None;
         while quote.is_some() || rest.starts_with(|c: char| !c.is_whitespace()) {

@@ -127,6 +127,9 @@ impl Session<'_> {
     }
 
     /// Returns the row of an insert that reported none. `key` has the values that the insert set.
+    ///
+    /// A failed look-up gives [`Error::Unreturned`] too, because the caller must learn that the
+    /// insert has run. For example, `currval` fails if the session hasn't generated an id yet.
     pub(super) async fn diverted_row(
         &mut self,
         shape: &'static Shape,
@@ -141,6 +144,7 @@ impl Session<'_> {
                     None => self.last_id(shape, *column).await.ok().flatten().into(),
                 });
             }
+            // The new row may be marked as deleted from the start.
             let rows = Rows::by(shape, shape.key(), values).with_deleted();
             let found = self.select(&Select::new(rows)).await;
             // The read has reset this, but `decode` must know that the write came before it.

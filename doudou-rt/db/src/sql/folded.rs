@@ -66,6 +66,7 @@ impl Builder {
         let Select { rows, sorts, .. } = select;
         let layout = self.layout(rows.shape);
         let key = rows.shape.key();
+        // A column whose form has a `view` is sorted by that expression, not in its index's order.
         let is_in_key_order = sorts.len() == key.len()
             && sorts.iter().zip(key).all(|(sort, &column)| {
                 sort.term == Term::column(column)
@@ -84,8 +85,10 @@ impl Builder {
 
         select.offset == 0
             && is_in_key_order
+            // An SQL view has no index of its own, so the server may have to sort its rows.
             && !rows.shape.table().is_view
             && folds.iter().all(|fold| self.is_lookup(fold))
+            // `joined` doesn't compute formulas.
             && select.formulas.is_empty()
             && only_tests(&rows.node, &may_test)
             && implied.all(may_test)

@@ -93,6 +93,7 @@ fn apply_services<'a>(
             rollouts.extend(release.apply(at)?);
         }
     }
+    // Only releases are ordered by their calls. A callee with a plain file follows its callers.
     for (path, kubectl) in plain_files {
         rollouts.extend(apply_file(&path, &kubectl)?);
     }

@@ -21,7 +21,8 @@ pub(super) struct KeyMoves {
     pub(super) early: Vec<Clause>,
     /// Dropped together with the table's other changes.
     pub(super) inline: Vec<Clause>,
-    /// Added with the table, or as soon as the referenced table is ready.
+    /// Added in the table's own statement if possible. A key that must wait, for example for the
+    /// referenced table, is moved to `late` when the statements are ordered.
     pub(super) add: Vec<(ForeignKey, Option<Change>)>,
     /// Added after all other changes.
     pub(super) late: Vec<Clause>,
@@ -124,6 +125,7 @@ impl<'a> KeyPlanner<'a> {
                 moves.add.push((as_declared(entry, new), Some(change)));
             } else if uses_any(&self.touched, &desired.name, old) {
                 // The key stays as it is, but must be absent while its columns change on either side.
+                // In the late phase, both tables have their new columns.
                 let has_held = self.has_held(pair, old, new);
                 let suspend = Change::new(object(old), Edit::Suspend(None));
                 moves

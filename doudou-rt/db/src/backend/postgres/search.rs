@@ -240,6 +240,8 @@ fn long_rows(lookup: &Lookup<'_>, is_long: &str, sql: &mut Template) -> String {
 
     let name: Vec<_> = table.namespace.iter().chain([name]).map(|part| identifier(part)).collect();
     let rows = format!("FROM {} WHERE {}", name.join("."), marked(&inner_is_long));
+    // The caller joins this test to the index match with `OR`. There, `IN (SELECT …)` would scan
+    // the whole table, while an array is computed first and then looked up in the key's index.
     let tests = key.columns().zip(primary_key).map(|(name, outer)| {
         format!(
             "{} = ANY (ARRAY(SELECT {} {rows})) AND ",

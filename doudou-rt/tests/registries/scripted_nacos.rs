@@ -133,7 +133,10 @@ async fn respond(
     if path.ends_with("/login") {
         script.logins += 1;
         if script.refuses_login {
-            return (StatusCode::FORBIDDEN, echo);
+            return match script.version {
+                Version::ThreeZero => (StatusCode::INTERNAL_SERVER_ERROR, echo),
+                Version::Two | Version::ThreeTwo => (StatusCode::FORBIDDEN, echo),
+            };
         }
         return (StatusCode::OK, json!({ "accessToken": script.token }).to_string());
     }
@@ -418,13 +421,15 @@ async fn a_longer_polling_interval_saves_requests() {
 
 #[tokio::test]
 async fn a_call_does_not_wait_after_a_refused_login() {
-    let script = Script { token: Some("t"), refuses_login: true, ..Script::default() };
-    let nacos = Imitation::start(script).await;
-    let client = Client::builder("denied").discover(nacos.provider()).timeout(Duration::MAX);
-    let client = client.build().unwrap();
-    let result = tokio::time::timeout(WAIT_TIMEOUT, call(&client, "/price")).await.unwrap();
-    let error = result.unwrap_err().to_string();
-    assert!(error.contains("the login of `app` failed"), "{error}");
+    for version in [Version::Two, Version::ThreeZero] {
+        let script = Script { version, token: Some("t"), refuses_login: true, ..Script::default() };
+        let nacos = Imitation::start(script).await;
+        let client = Client::builder("denied").discover(nacos.provider()).timeout(Duration::MAX);
+        let client = client.build().unwrap();
+        let result = tokio::time::timeout(WAIT_TIMEOUT, call(&client, "/price")).await.unwrap();
+        let error = result.unwrap_err().to_string();
+        assert!(error.contains("the login of `app` failed"), "{error}");
+    }
 }
 
 #[tokio::test]

@@ -284,17 +284,12 @@ impl Server {
             None => error.to_string(),
         };
         let message = format!("{}: the login of `{}` failed: {cause}", self.url(), login.user);
-        let is_refused = error.body().is_some_and(|body| is_refused_login(body, &login.user));
-        let status = if is_refused { Some(StatusCode::FORBIDDEN) } else { error.status() };
+        // Nacos answers an unknown user with a 500, and since 3.0 a wrong password too. The body
+        // doesn't always tell that from a fault, and the request itself has been denied anyway.
+        let status = match error.status() {
+            Some(StatusCode::INTERNAL_SERVER_ERROR) => Some(StatusCode::FORBIDDEN),
+            status => status,
+        };
         Err(Failure { status, message })
     }
-}
-
-/// Whether the body of a 500 says that the user or the password is wrong. Only its text tells that
-/// from a fault of the server.
-fn is_refused_login(body: &[u8], user: &str) -> bool {
-    let text = String::from_utf8_lossy(body);
-    let is_from_nacos_2 = text.trim() == format!("caused: {user};");
-    let is_from_nacos_3 = text.contains("User not found!");
-    is_from_nacos_2 || is_from_nacos_3
 }

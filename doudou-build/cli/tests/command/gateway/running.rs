@@ -170,7 +170,8 @@ fn one_client_and_one_page_have_both_services() {
 fn nginx_repeats_no_slow_request(folder: &Folder, routes: impl Fn([u16; 2]) -> String, port: u16) {
     let silent = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let routes = routes(silent.each_ref().map(|listener| listener.local_addr().unwrap().port()));
-    let text = folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{port}"));
+    folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{port} > routes.conf"));
+    let text = folder.read("routes.conf");
     let text =
         text.replace(" 1h;", " 2s;").replace(" 30s;", " 1s;").replace("(?:GET", "(?:DELETE|GET");
     folder.write("routes.conf", &text);
@@ -225,10 +226,9 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     };
     nginx_repeats_no_slow_request(&folder, routes, nginx);
     let routes = routes([first, first + 1]);
-    assert_eq!(
-        folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{nginx} > routes.conf")),
-        ""
-    );
+    let said = folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{nginx} > routes.conf"));
+    // With these settings there is no warning, and only the note about balancers.
+    assert!(said.lines().count() == 1 && said.contains("name it with --balancer"), "{said}");
     folder.run(0, &format!("{routes} traefik --out routes/prod.yaml"));
     // The files of another profile must not interfere.
     folder.write(".env.other", "DOUDOU_HOST=other.example\nGDD_ROUTE_ROOT_PATH=/other");

@@ -56,6 +56,9 @@ jobs:
         with:
           go-version: stable
           cache: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - if: inputs.update
         run: cargo update
       - if: inputs.gate

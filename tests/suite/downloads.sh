@@ -3,15 +3,16 @@
 
 ACTIONLINT=1.7
 CARGO_DENY=0.19.0
-CONNECTOR_J=9.1.0
+CONNECTOR_J=26.10.0
 CONSUL=1.7
-GO=1.24
+GO=1.27
 GRPCURL=1.9
 KUBERNETES=1.34
 MDBOOK=0.5.2
 MYSQL=8.4
+NODE=26
 TRAEFIK=3.7
-UV=0.9
+UV=0.14
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/doudou
 tools=$target/tools
@@ -23,6 +24,7 @@ grpcurl=$cache/grpcurl-$GRPCURL
 kubernetes=$cache/kubernetes-$KUBERNETES
 mdbook=$cache/mdbook-$MDBOOK
 mysql=$cache/mysql-$MYSQL
+node=$cache/node-$NODE
 pgbouncer=$cache/pgbouncer
 router=$cache/mysql-router
 rust_source=$cache/rust-src-$(rustc --version | cut -d' ' -f2)
@@ -54,10 +56,11 @@ install_command_tools() {
 }
 
 # The toolchain's own components are used if it has them. rustup's proxy exists even if it doesn't.
+# conda-forge lags behind Rust's releases, and an older source is enough for the editor.
 install_editor() {
     PATH=$analyzer/bin:$PATH rust-analyzer --version &>/dev/null || unpack rust-analyzer "$analyzer" rust-analyzer
     [[ -d $(rustc --print sysroot)/lib/rustlib/src || -d $rust_source ]] ||
-        conda_install "$rust_source" --no-deps "rust-src=${rust_source##*-}"
+        conda_install "$rust_source" --no-deps "rust-src<=${rust_source##*-}"
     cargo fetch --locked
 }
 
@@ -121,9 +124,8 @@ install_deny() {
 }
 
 install_grpc_tools() {
-    # They share one Node.js.
     install_tools mcp
-    PATH=$tools/mcp/venv/bin:$PATH install_tools grpc
+    install_tools grpc
     PATH=$grpcurl/bin:$PATH type grpcurl &>/dev/null || conda_install "$grpcurl" "grpcurl=$GRPCURL" || true
 }
 
@@ -133,7 +135,7 @@ install_zone_clients() {
     command -v go >/dev/null || conda_install "$cache/go-$GO" "go-nocgo=$GO"
     mkdir -p "$tools/zones"
     go build -C tests/tools/zones -buildvcs=false -o "$tools/zones/go"
-    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
         "-Dartifact=com.mysql:mysql-connector-j:$CONNECTOR_J" "-DoutputDirectory=$tools/zones"
     javac -d "$tools/zones" tests/tools/zones/Client.java
 }
@@ -150,15 +152,29 @@ pip_install() {
         python3 -m venv "$uv"
         "$uv/bin/pip" install --quiet --disable-pip-version-check "uv==$UV.*"
     fi
-    "$uv/bin/uv" pip install --native-tls --cache-dir "$uv/cache" --python "$@" ||
+    "$uv/bin/uv" pip install --system-certs --cache-dir "$uv/cache" --python "$@" ||
         "$uv/bin/pip" --python "$1" install --disable-pip-version-check "${@:2}"
+}
+
+# link_node FOLDER: links Node.js and npm into the folder where the tests look for them. They are the
+# machine's own, or conda-forge's if those are missing or too old.
+link_node() {
+    local PATH=$node/bin:$PATH major
+    major=$(node --print 'parseInt(process.versions.node)' 2>/dev/null) || major=0
+    if ((major < NODE)); then
+        conda_install "$node" "nodejs=$NODE"
+        # Bash remembers where it found the old one.
+        hash -r
+    fi
+    ln -s "$(type -P node)" "$(type -P npm)" "$1"
 }
 
 # install_tools FOLDER: installs the Python and npm packages that a folder of tests/tools
 # pins. Reinstalls them when a pin file changes.
 install_tools() {
     local source=tests/tools/$1 home=$tools/$1 pins
-    local files=(requirements.txt)
+    local files=()
+    [[ ! -f $source/requirements.txt ]] || files+=(requirements.txt)
     [[ ! -f $source/package.json ]] || files+=(package.json package-lock.json .npmrc)
     pins=$(cd "$source" && cat "${files[@]}" | sha256sum)
     if [[ -f $home/pins && $(<"$home/pins") == "$pins" ]]; then
@@ -167,9 +183,11 @@ install_tools() {
     rm -rf "$home"
     mkdir -p "$home"
     python3 -m venv --without-pip "$home/venv"
-    pip_install "$home/venv/bin/python" --quiet --no-compile --no-deps --requirement "$source/requirements.txt"
+    if [[ -f $source/requirements.txt ]]; then
+        pip_install "$home/venv/bin/python" --quiet --no-compile --no-deps --requirement "$source/requirements.txt"
+    fi
     if [[ -f $source/package.json ]]; then
-        # Node.js itself is among Python's packages.
+        link_node "$home/venv/bin"
         cp "$source"/{package.json,package-lock.json,.npmrc} "$home"
         (cd "$home" && PATH=$home/venv/bin:$PATH npm ci)
     fi

@@ -35,7 +35,8 @@ def go(folder):
 def typescript(folder):
     shutil.copy(HERE / "driver.ts", folder)
     run(folder, "openapi-ts", "-i", DOCUMENT, "-o", "api")
-    run(folder, "tsc", "--strict", "--skipLibCheck", "--target", "es2022", "--module", "commonjs", "driver.ts")
+    options = ["--strict", "--skipLibCheck", "--target", "es2022", "--module", "commonjs", "--types", "node"]
+    run(folder, "tsc", *options, "driver.ts")
     return ["node", "driver.js"]
 
 

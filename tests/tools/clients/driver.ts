@@ -22,7 +22,7 @@ interface Call {
   shapes: api.Shape[];
 }
 
-type Result = { response: { status: number }; data?: unknown; error?: unknown };
+type Result = { response?: { status: number }; data?: unknown; error?: unknown };
 
 const operations: Record<string, (call: Call) => Promise<Result>> = {
   get_goods: ({ query }) => api.getGoods({ query }),
@@ -77,6 +77,7 @@ async function main() {
   const results = [];
   for (const call of (await json(process.stdin)) as Call[]) {
     const { response, data, error } = await operations[call.operation](call);
+    if (!response) throw error;
     results.push([response.status, response.status === 204 ? null : (error ?? data)]);
   }
   console.log(JSON.stringify(results));

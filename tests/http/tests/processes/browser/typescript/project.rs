@@ -49,7 +49,7 @@ pub(super) fn compiled() -> &'static Path {
         }
         let manual = manual().replace("./api.ts", "./clients/kitchen_sink.ts");
         fs::write(folder.join("manual.ts"), manual).unwrap();
-        node(&folder, &[tool("node_modules/typescript/bin/tsc").to_str().unwrap()]);
+        node(&folder, &[tool("node_modules/.bin/tsc").to_str().unwrap()]);
         folder
     })
 }

@@ -60,7 +60,7 @@ pub(crate) fn report(result: Result<Diagnostics, Error>, call: &Location<'_>) {
     diagnostics.watched().for_each(watch);
     for warning in diagnostics.warnings_by_cause() {
         let location = diagnostics.locate(warning.primary.0);
-        let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
+        let help = warning.help.as_ref().map_or_default(|help| format!(": {help}"));
         println!("cargo::warning={location}: {}{help}", warning.message);
     }
 }

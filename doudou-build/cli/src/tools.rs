@@ -87,7 +87,7 @@ pub(crate) fn shell_word(word: &str) -> String {
 
 /// Formats the edited text, if rustfmt is installed and wouldn't change the original.
 pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
-    let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
+    let folder = file.path.parent().map_or_default(Path::to_owned);
     let was_formatted = rustfmt(&file.text, edition, &folder).as_ref() == Some(&file.text);
     if was_formatted && let Some(text) = rustfmt(&file.edited(), edition, &folder) {
         file.set(&text);

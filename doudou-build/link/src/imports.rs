@@ -40,7 +40,7 @@ pub(crate) fn split(module: ModuleId, item: &ItemUse) -> Vec<Import> {
         // `use a::{self}` imports `a`.
         let last = last.filter(|last| *last != "self");
         let path = paths::find(quote!(#prefix #last)).into_iter().next();
-        let path = path.map(|path| path.segments).unwrap_or_default();
+        let path = path.map_or_default(|path| path.segments);
         let name = alias.or_else(|| path.last().cloned()).unwrap_or_default();
         let visibility = item.vis.clone();
         let code = quote!(#visibility use #prefix {#tree};);

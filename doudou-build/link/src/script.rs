@@ -89,8 +89,7 @@ fn write(out: &Path, name: &str, text: &str) -> Result<(), String> {
 
 /// Checks that the client crate in `folder` has the dependencies that the API's types need.
 fn check_dependencies(client: &Client, folder: &Path, service: &str) -> Result<(), String> {
-    let present =
-        OtherPackage::read(folder).map(|package| package.dependencies()).unwrap_or_default();
+    let present = OtherPackage::read(folder).map_or_default(|package| package.dependencies());
     match client.dependencies.iter().find(|needed| !present.contains(needed)) {
         Some(missing) => Err(format!(
             "its API now uses `{missing}`, which {} lacks\nrun `doudou generate -p {service}` to add it",

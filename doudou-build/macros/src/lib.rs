@@ -252,13 +252,13 @@ fn compile_error(finding: Finding) -> proc_macro2::TokenStream {
 /// under "Error enums".
 #[proc_macro_derive(Problem, attributes(status, header, body, from_problem, from_any, serde))]
 pub fn problem(item: TokenStream) -> TokenStream {
-    syn::parse(item).map(|item| problem::derive(&item).into()).unwrap_or_default()
+    syn::parse(item).map_or_default(|item| problem::derive(&item).into())
 }
 
 #[doc = include_str!("docs/schema.md")]
 #[proc_macro_derive(Schema, attributes(schema, example, header, body, status))]
 pub fn schema(item: TokenStream) -> TokenStream {
-    syn::parse(item).map(|item| mentions::wire_types(&item).into()).unwrap_or_default()
+    syn::parse(item).map_or_default(|item| mentions::wire_types(&item).into())
 }
 
 /// Implements `doudou_rt::Settings` for a struct. A field may have a `#[default(…)]`.

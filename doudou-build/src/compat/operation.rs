@@ -193,7 +193,7 @@ fn operations<'a>(document: &Document<'a>) -> Vec<Operation<'a>> {
             let server = [&node, &item, &document.root]
                 .iter()
                 .find_map(|owner| owner.items_of("servers").next());
-            let base = server.as_ref().map(base_path).unwrap_or_default();
+            let base = server.as_ref().map_or_default(base_path);
             operations.push(Operation { path, base, verb, item: item.clone(), node, id });
         }
     }

@@ -356,7 +356,7 @@ impl Run<'_> {
             source: self.paths.source.clone(),
             output: output.strip_prefix(&script.out_dir).unwrap_or(&output).to_owned(),
             lints: self.forbidden.clone(),
-            trait_name: service.map(|service| service.name.clone()).unwrap_or_default(),
+            trait_name: service.map_or_default(|service| service.name.clone()),
             errors: errors.iter().map(|error| handover::trait_error(diagnostics, error)).collect(),
         };
         let is_first = shared::register(&script.out_dir, entry, self.marked)?;

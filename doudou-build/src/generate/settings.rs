@@ -107,8 +107,7 @@ fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String
             })?;
         let mut kept = Vec::new();
         for path in &derives {
-            let derive =
-                path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default();
+            let derive = path.segments.last().map_or_default(|segment| segment.ident.to_string());
             if !can_derive(&derive, name, service) {
                 return Err(Error::option(format!(
                     "`{name}` can't derive `{derive}` because its fields don't implement it: \

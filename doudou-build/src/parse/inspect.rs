@@ -119,7 +119,7 @@ pub(super) fn derive_paths(attrs: &[Attribute]) -> Vec<syn::Path> {
 
 /// Returns the last segment of a path.
 pub(super) fn last_name(path: &syn::Path) -> String {
-    path.segments.last().map(|segment| ident_text(&segment.ident)).unwrap_or_default()
+    path.segments.last().map_or_default(|segment| ident_text(&segment.ident))
 }
 
 /// Returns the type arguments of a path's last segment.

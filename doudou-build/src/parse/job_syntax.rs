@@ -269,7 +269,7 @@ fn read_name(meta: &ParseNestedMeta<'_>) -> Result<String> {
 }
 
 fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()> {
-    let key = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
+    let key = meta.path.get_ident().map_or_default(ToString::to_string);
     let is_repeated = job.counts.iter().any(|(name, _)| *name == key)
         || job.durations.iter().any(|(name, _)| *name == key);
     if is_repeated {

@@ -149,7 +149,7 @@ fn zero_value(definition: &Definition) -> String {
         return String::new();
     }
     let former = definition.retired.iter().find(|gone| gone.numbers == (0..=0));
-    format!("{} = 0;{}\n", spell(definition, "unspecified"), former.map(was).unwrap_or_default())
+    format!("{} = 0;{}\n", spell(definition, "unspecified"), former.map_or_default(was))
 }
 
 /// Returns a `oneof`. Its name gets a suffix while a field has the same name.
@@ -192,8 +192,7 @@ fn was(Numbered { name, signature, .. }: &Numbered) -> String {
 fn field_text(schema: &Schema<'_>, field: &Field) -> String {
     let Field { name, number, docs, .. } = field;
     let docs = comment(docs);
-    let note =
-        schema.text_format(field).map(|format| format!(" // {format} text")).unwrap_or_default();
+    let note = schema.text_format(field).map_or_default(|format| format!(" // {format} text"));
     let label =
         if matches!(field.label, Label::Optional | Label::OrNull) { "optional " } else { "" };
     let options = if field.deprecated { " [deprecated = true]" } else { "" };

@@ -92,7 +92,7 @@ impl OpenErrors {
     fn new(file: &Path, journal_mode: Option<&str>) -> Self {
         Self {
             file: std::path::absolute(file).unwrap_or_else(|_| file.to_owned()),
-            path_hint: relative_path_hint(file).map(|hint| format!("; {hint}")).unwrap_or_default(),
+            path_hint: relative_path_hint(file).map_or_default(|hint| format!("; {hint}")),
             sets_journal_mode: journal_mode.is_some(),
         }
     }

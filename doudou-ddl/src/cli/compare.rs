@@ -218,7 +218,7 @@ pub(crate) async fn compare(
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
     let inputs = Inputs::read(session, compare, purpose, online)?;
-    let waits = purpose.sync().map(arguments::Sync::waits).unwrap_or_default();
+    let waits = purpose.sync().map_or_default(arguments::Sync::waits);
     let work = async |connection: &mut Connection| match Box::pin(compare_tables(
         session, inputs, connection,
     ))
@@ -344,7 +344,7 @@ async fn compare_tables<'a>(
     }
     release.keep_columns(connection, &compare.keep_column).await?;
 
-    let allowed = purpose.sync().map(arguments::Sync::allowed).unwrap_or_default();
+    let allowed = purpose.sync().map_or_default(arguments::Sync::allowed);
     let planned = if let Purpose::Sync(sync, Some(file)) = purpose {
         let identity = Identity::read(connection).await?;
         let binding = required_binding(connection, &release, sync).await?;
@@ -491,8 +491,7 @@ pub(crate) fn failure(
     let places: BTreeMap<_, _> =
         places.iter().map(|(table, place)| (naming.parse(table), place)).collect();
     let lines = problems.into_iter().map(|(table, message)| {
-        let place =
-            places.get(&naming.parse(table)).map(|place| format!("{place}: ")).unwrap_or_default();
+        let place = places.get(&naming.parse(table)).map_or_default(|place| format!("{place}: "));
         format!("\n  {place}`{table}`: {message}")
     });
     Failure::new(format!("{heading}:{}", lines.collect::<String>()))

@@ -9,7 +9,7 @@ use super::arguments::{Arguments, ENVIRONMENT, EXIT_CODES};
 fn commands() -> String {
     let mut table = String::from("| Command | |\n|---|---|\n");
     for command in Arguments::command().get_subcommands() {
-        let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+        let about = command.get_about().map_or_default(ToString::to_string);
         writeln!(table, "| `{}` | {about} |", command.get_name()).unwrap();
     }
     table

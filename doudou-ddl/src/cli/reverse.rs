@@ -243,12 +243,8 @@ impl Reverse<'_> {
 
 /// Returns the prefix that the project's structs omit, as `doudou crud` remembers it.
 fn omitted_prefix(domain: &Path) -> String {
-    let settings = manifest_path(domain).parent().map(package_settings).unwrap_or_default();
-    settings
-        .into_iter()
-        .find(|(key, _)| key == CRUD_PREFIX)
-        .map(|(_, value)| value)
-        .unwrap_or_default()
+    let settings = manifest_path(domain).parent().map_or_default(package_settings);
+    settings.into_iter().find(|(key, _)| key == CRUD_PREFIX).map_or_default(|(_, value)| value)
 }
 
 fn failed(error: &EmitError) -> Failure {

@@ -71,7 +71,7 @@ pub(crate) fn refused(refusals: &[String], whole: &str) -> String {
 pub(crate) fn statement(statement: &Statement, sql: &str, cost: Option<Cost>) -> String {
     let mut script = "\n".to_owned();
     for change in &statement.changes {
-        let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
+        let risk = text::risk(change).map_or_default(|risk| format!(" ({risk})"));
         comment(&mut script, &format!("{}: {}{risk}", statement.table, change.title()));
     }
     if let Some(cost) = cost {

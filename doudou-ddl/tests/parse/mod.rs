@@ -92,7 +92,7 @@ fn tables_and_findings_are_as_blessed() {
     for name in names() {
         let parsed = run(&name);
         let dir = cases().join(&name);
-        let tables = Some(tables(&parsed)).filter(|_| !name.starts_with("bad_"));
+        let tables = if name.starts_with("bad_") { None } else { Some(tables(&parsed)) };
         let findings = Some(parsed.diagnostics.to_string()).filter(|text| !text.is_empty());
         differences.extend(compare(&dir.join("schema.txt"), tables.as_deref()));
         differences.extend(compare(&dir.join("diagnostics.txt"), findings.as_deref()));

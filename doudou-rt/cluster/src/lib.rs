@@ -43,6 +43,10 @@ mod protocol;
 mod simulator;
 pub mod syntax;
 
+// Only the tests use it, and cargo would report it as unused.
+#[cfg(feature = "test-util")]
+use turmoil as _;
+
 #[cfg(feature = "srv")]
 pub use discover::Srv;
 #[cfg(feature = "runtime")]

@@ -54,7 +54,7 @@ pub enum Error {
     ///
     /// Insert a parent before its children, and delete the children first. For a row without a
     /// parent, make the foreign key an `Option`, and store `None`, not 0.
-    #[error("foreign key violation{}", constraint.as_ref().map(|name| format!(" in `{name}`")).unwrap_or_default())]
+    #[error("foreign key violation{}", constraint.as_ref().map_or_default(|name| format!(" in `{name}`")))]
     #[non_exhaustive]
     ForeignKey {
         /// The name of the violated constraint. On SQLite it is `None` for raw SQL and for

@@ -43,5 +43,5 @@ impl Metrics {
 
 /// Returns the current metrics, or none if no job has run.
 pub fn gather() -> Vec<MetricFamily> {
-    LazyLock::get(&METRICS).map(|metrics| metrics.registry.gather()).unwrap_or_default()
+    LazyLock::get(&METRICS).map_or_default(|metrics| metrics.registry.gather())
 }

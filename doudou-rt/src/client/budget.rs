@@ -135,7 +135,7 @@ impl Budget {
         self.added.store(0, relaxed);
 
         let halvings = (second - previous).min(63);
-        let _ = self.credit.fetch_update(relaxed, relaxed, |credit| {
+        let _ = self.credit.try_update(relaxed, relaxed, |credit| {
             // Credit for one attempt is kept, or a client with few calls could never earn it.
             let kept = credit.clamp(0, COST);
             Some((credit >> halvings).max(kept))

@@ -55,7 +55,7 @@ impl Discovery {
             Ok(url) if is_issuer_url(&url) => url,
             _ => return Err("must be an issuer URL such as https://id.example.com"),
         };
-        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = url.query().map_or_default(|query| format!("?{query}"));
         url.set_query(None);
 
         let is_https = url.scheme() == "https";

@@ -95,7 +95,7 @@ impl Latencies {
         let mut total = 0;
         for bucket in &self.buckets {
             let halve = |count: u32| Some(count / 2);
-            let before = bucket.fetch_update(Ordering::Relaxed, Ordering::Relaxed, halve);
+            let before = bucket.try_update(Ordering::Relaxed, Ordering::Relaxed, halve);
             total += before.unwrap_or_default() / 2;
         }
         self.total.store(total, Ordering::Relaxed);

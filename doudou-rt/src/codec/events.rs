@@ -275,7 +275,7 @@ fn topic_message(
 fn error_event(problem: &Problem, id: Option<&str>) -> String {
     // A problem always serialises.
     let json = serde_json::to_string(problem).unwrap_or_default();
-    let id = id.map(|id| format!("id: {id}\n")).unwrap_or_default();
+    let id = id.map_or_default(|id| format!("id: {id}\n"));
     format!("event: error\ndata: {json}\n{id}\n")
 }
 

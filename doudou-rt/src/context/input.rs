@@ -153,7 +153,7 @@ impl Input {
 
     /// Takes the messages and errors that [`keep_failure`] has stored.
     pub(crate) fn take_failures(&mut self) -> Vec<(&'static str, String)> {
-        self.0.as_mut().map(|buffers| std::mem::take(&mut buffers.failures)).unwrap_or_default()
+        self.0.as_mut().map_or_default(|buffers| std::mem::take(&mut buffers.failures))
     }
 
     /// Returns the known reasons for a failure of this request.

@@ -167,7 +167,7 @@ impl Health {
     pub(crate) async fn keep_announcing(&self, registry: Option<&Registry>) -> Infallible {
         let registry = match registry {
             Some(registry) if self.has_announced_checks() => registry,
-            _ => return pending().await,
+            _ => pending().await,
         };
         loop {
             self.announce(registry).await;

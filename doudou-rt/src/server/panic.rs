@@ -36,7 +36,7 @@ pub(super) fn install_hook(names: Arc<SecretNames>, is_json: bool) {
             let error = input::redacted(message)
                 .unwrap_or_else(|| Redactor::new(names.clone()).text(message));
             let error = OneLine(error).to_string();
-            let location = panic.location().map(ToString::to_string).unwrap_or_default();
+            let location = panic.location().map_or_default(ToString::to_string);
             if !CATCHING.get() {
                 tracing::error!(location, %error, "a task or thread panicked");
             }

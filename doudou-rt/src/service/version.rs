@@ -27,7 +27,7 @@ pub(crate) fn of(service: &Description) -> Cow<'static, str> {
     }
 
     let top = service.openapi.and_then(|text| serde_json::from_str::<Top<'_>>(text).ok());
-    top.map(|top| top.info.version).unwrap_or_default()
+    top.map_or_default(|top| top.info.version)
 }
 
 #[cfg(test)]

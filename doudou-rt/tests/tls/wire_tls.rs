@@ -21,7 +21,9 @@ pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<Tls
             .unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(authority).unwrap();
-    let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    #[allow(deprecated, reason = "the driver and the server use ring")]
+    let provider = Arc::new(ring::default_provider());
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)

@@ -491,7 +491,7 @@ fn value(row: &MySqlRow, column: usize) -> Option<&[u8]> {
 }
 
 fn text(row: &MySqlRow, column: usize) -> String {
-    value(row, column).map(lossy).unwrap_or_default()
+    value(row, column).map_or_default(lossy)
 }
 
 fn lossy(bytes: &[u8]) -> String {

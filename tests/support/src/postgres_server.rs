@@ -181,7 +181,7 @@ fn path() -> String {
     let folders = versions.map(|version| version.path().join("bin"));
     let newest = folders.filter(|folder| folder.join("initdb").exists()).max();
     let newest = std::env::var_os("DOUDOU_POSTGRES").map(PathBuf::from).or(newest);
-    let newest = newest.map(|folder| format!("{}:", folder.display())).unwrap_or_default();
+    let newest = newest.map_or_default(|folder| format!("{}:", folder.display()));
     format!("{newest}{}:/usr/sbin", std::env::var("PATH").unwrap())
 }
 

@@ -26,7 +26,7 @@ impl Progress {
         if now < self.next_time {
             return;
         }
-        let part = percent.map(|percent| format!("{percent} %: ")).unwrap_or_default();
+        let part = percent.map_or_default(|percent| format!("{percent} %: "));
         let line = format!("{part}{} compared, {} different", tally.compared, tally.different);
         if self.is_terminal {
             self.width = line.len();

@@ -203,6 +203,7 @@ async fn read(mut body: Incoming) -> Result<Body, BoxError> {
 fn tls_connector() -> Result<TlsConnector, BoxError> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    #[allow(deprecated, reason = "the driver and the server use ring")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?

@@ -108,7 +108,7 @@ fn read(folders: &Folders) -> Vec<StoredJob> {
     let Some(package) = OtherPackage::read(&folders.declarations) else { return Vec::new() };
     // The first service's options say what external types look like.
     let (script, generator) = package.script();
-    let text = TextFile::read(&script).map(|file| file.text).unwrap_or_default();
+    let text = TextFile::read(&script).map_or_default(|file| file.text);
     let builders =
         doudou_link::tooling::read_build_script(&text, &generator, &files::shown(&script));
     let builder = builders.into_iter().flatten().next().map(|(builder, _)| builder);

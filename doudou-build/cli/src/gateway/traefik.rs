@@ -85,7 +85,7 @@ impl Proxy<'_> {
 
     /// Returns the start of the rules for a peer, which ends with `&&` unless it is empty.
     fn condition(&self, peer: Peer) -> String {
-        let mut condition = self.host.map(|host| format!("Host(`{host}`) && ")).unwrap_or_default();
+        let mut condition = self.host.map_or_default(|host| format!("Host(`{host}`) && "));
         if !self.balancers.is_empty() {
             let negation = if peer == Peer::Caller { "!" } else { "" };
             let networks = self.balancers.join("`) || ClientIP(`");

@@ -284,7 +284,7 @@ impl Crates {
 
     pub(crate) fn file(&self, scope: Scope) -> PathBuf {
         let tree = &self.trees[scope.tree];
-        tree.sources.path(tree.file(scope.module)).map(Into::into).unwrap_or_default()
+        tree.sources.path(tree.file(scope.module)).map_or_default(Into::into)
     }
 }
 

@@ -25,7 +25,7 @@ const TIMES: [Jackson; 4] =
 
 /// Returns a setting as the command line spells it.
 fn name(setting: Jackson) -> String {
-    setting.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    setting.to_possible_value().map_or_default(|value| value.get_name().to_owned())
 }
 
 /// Changes the schemas that the settings concern. `is_spring` asks for notes on missing settings.

@@ -192,7 +192,7 @@ impl Service<'_> {
         if self.package.has_edition() {
             return Err(failure);
         }
-        let help = failure.help.map(|help| format!("\n  {help}")).unwrap_or_default();
+        let help = failure.help.map_or_default(|help| format!("\n  {help}"));
         output::warning(format_args!("{}{help}", failure.message));
         Ok(())
     }

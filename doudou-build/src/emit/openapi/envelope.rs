@@ -98,7 +98,7 @@ pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
         statuses.set(&variant.code, variant.statuses.to_string());
         errors.set(
             &variant.code,
-            variant.envelope_code.as_ref().map(EnvelopeCode::to_json).unwrap_or_default(),
+            variant.envelope_code.as_ref().map_or_default(EnvelopeCode::to_json),
         );
     }
     let usual = [schemas.service.invalid_status, 401, 403, 500];

@@ -110,7 +110,7 @@ pub(in crate::emit) fn push_reply(
         Access::Owned | Access::Borrowed => variable.to_owned(),
     };
     let (borrow, clone) = if access == Access::Borrowed { ("", ".clone()") } else { ("&", "") };
-    let body = reply.body.as_ref().map(|body| value(&body.ident, "body")).unwrap_or_default();
+    let body = reply.body.as_ref().map_or_default(|body| value(&body.ident, "body"));
 
     let mut content_type = content_type(reply);
     let call = match reply.format {

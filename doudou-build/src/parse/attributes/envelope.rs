@@ -209,7 +209,7 @@ fn error_status(input: ParseStream<'_>) -> syn::Result<u16> {
 }
 
 fn name(option: &ParseNestedMeta<'_>) -> String {
-    option.path.get_ident().map(ToString::to_string).unwrap_or_default()
+    option.path.get_ident().map_or_default(ToString::to_string)
 }
 
 fn text(option: &ParseNestedMeta<'_>) -> syn::Result<String> {

@@ -420,7 +420,7 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
     if matches!(attribute.meta, Meta::Path(_)) {
         return Ok(None);
     }
-    let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
+    let name = attribute.path().get_ident().map_or_default(ToString::to_string);
     let Ok(text) = attribute.parse_args::<LitStr>() else {
         let message = format!("`#[{name}]` takes a name in quotes");
         let help = wire_name_help(attribute, &name);

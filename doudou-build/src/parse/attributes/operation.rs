@@ -234,7 +234,7 @@ fn callers(attribute: &Attribute) -> Result<Vec<String>, Finding> {
 }
 
 fn in_quotes(attribute: &Attribute, what: &str) -> Finding {
-    let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
+    let name = attribute.path().get_ident().map_or_default(ToString::to_string);
     Finding::over(attribute, format!("`#[{name}]` takes {what} in quotes"), "")
         .with_help(format!("write `#[{name}(\"…\")]`"))
 }

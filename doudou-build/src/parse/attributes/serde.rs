@@ -279,7 +279,7 @@ fn read_one(
     read: &mut SerdeAttributes,
     findings: &mut Vec<Finding>,
 ) -> syn::Result<()> {
-    let name = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
+    let name = meta.path.get_ident().map_or_default(ToString::to_string);
     let span = meta.path.span();
     let rule = |text: Option<String>| text.as_deref().and_then(RenameRule::parse);
     match (&*name, on) {

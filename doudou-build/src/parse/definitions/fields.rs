@@ -445,7 +445,7 @@ impl Types<'_> {
 
 /// Whether serde uses a field's Rust name as a key, and lowerCamel would spell it differently.
 fn is_snake_case_on_wire(field: &syn::Field) -> bool {
-    let name = field.ident.as_ref().map(ident_text).unwrap_or_default();
+    let name = field.ident.as_ref().map_or_default(ident_text);
     let serde = serde::read(&field.attrs, On::Field, &mut Vec::new());
     lower_camel(&name) != name
         && serde.rename.is_none()

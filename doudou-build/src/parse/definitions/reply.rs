@@ -189,7 +189,7 @@ impl Types<'_> {
 
         let kind = syntax.as_ref().map(|syntax| syntax.kind);
         reply.format = self.reply_body_format(field, kind, &ty)?;
-        reply.declared_types = syntax.map(|syntax| syntax.media_types).unwrap_or_default();
+        reply.declared_types = syntax.map_or_default(|syntax| syntax.media_types);
         reply.body = Some(self.plain_field(module, field, ident, ty));
         Ok(())
     }

@@ -80,7 +80,7 @@ impl Types<'_> {
             return true;
         }
         let name = option[0].to_string();
-        let value = option.get(2).map(ToString::to_string).unwrap_or_default();
+        let value = option.get(2).map_or_default(ToString::to_string);
         let is_ours = match &*name {
             "nullable" => value == "false",
             "required" => value != "false",
@@ -219,7 +219,7 @@ fn read_key(
     attribute: Span,
     schema: &mut Schema,
 ) -> syn::Result<Option<Finding>> {
-    let name = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
+    let name = meta.path.get_ident().map_or_default(ToString::to_string);
     let span = meta.path.span();
     let wrong = |span, message: String, help: String| {
         Ok(Some(Finding::new(span, message, "").with_help(help)))

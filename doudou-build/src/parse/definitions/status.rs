@@ -64,7 +64,7 @@ impl Types<'_> {
     ) -> Option<Statuses> {
         let classes = (2..=5).map(Statuses::Class).chain([Statuses::Default]);
         let classes: Vec<_> = classes.filter(|class| allowed.contains(&class.first())).collect();
-        let text = attribute.parse_args::<LitStr>().map(|text| text.value()).unwrap_or_default();
+        let text = attribute.parse_args::<LitStr>().map_or_default(|text| text.value());
         let class = classes.iter().find(|class| class.to_string().eq_ignore_ascii_case(&text));
         let statuses = match (class, attributes::status(attribute, allowed)) {
             (Some(class), _) => *class,

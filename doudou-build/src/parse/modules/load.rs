@@ -65,7 +65,7 @@ impl Modules {
         owns_dir: bool,
     ) -> Result<ModuleId, Unreadable> {
         let number = self.sources.read(file)?;
-        let base = file.parent().map(Path::to_owned).unwrap_or_default();
+        let base = file.parent().map_or_default(Path::to_owned);
         let owns_dir = owns_dir || file.ends_with("mod.rs");
         let children = if owns_dir { base.clone() } else { file.with_extension("") };
         let dirs = Dirs { children, base };
@@ -127,7 +127,7 @@ impl Modules {
     pub(super) fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
         let id = self.insert(module);
         for mut item in items {
-            let name = syntax::declaration(&item).map(|(name, _)| name).unwrap_or_default();
+            let name = syntax::declaration(&item).map_or_default(|(name, _)| name);
             let warnings = self.prepare(id, &mut item);
             if !warnings.is_empty() {
                 self.modules[id.0].warnings.entry(name.clone()).or_default().extend(warnings);

@@ -173,7 +173,7 @@ impl Types<'_> {
 
             // The syntax is read, because the model lacks the fields that serde skips entirely.
             for declared in &item.fields {
-                let name = declared.ident.as_ref().map(ident_text).unwrap_or_default();
+                let name = declared.ident.as_ref().map_or_default(ident_text);
                 let settings = dd_settings(&declared.attrs);
                 let field = by_name.get(&name);
                 let serde = serde::read(&declared.attrs, serde::On::Field, &mut Vec::new());

@@ -245,7 +245,7 @@ fn advice_for(
     attribute: Option<&Attribute>,
     habit: &'static Habit,
 ) -> Vec<&'static str> {
-    let written_options = attribute.map(options).unwrap_or_default();
+    let written_options = attribute.map_or_default(options);
     let mut advice = Vec::new();
     if written_options.is_empty() || name == "validate" {
         advice.push(habit.cure);

@@ -127,7 +127,7 @@ fn cargo_warnings(diagnostics: &Diagnostics) -> String {
     for warning in diagnostics.warnings_by_cause() {
         let (span, _) = &warning.primary;
         let location = diagnostics.locate(*span);
-        let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
+        let help = warning.help.as_ref().map_or_default(|help| format!(": {help}"));
         let _ = writeln!(lines, "cargo::warning={location}: {}{help}", warning.message);
     }
     lines

@@ -73,7 +73,7 @@ pub(super) fn unknown_option(
     problems: &mut Vec<Problem>,
 ) {
     let spec = ATTRIBUTES.iter().find(|spec| spec.name == item);
-    let mut options: Vec<&str> = spec.map(|spec| spec.options.to_vec()).unwrap_or_default();
+    let mut options: Vec<&str> = spec.map_or_default(|spec| spec.options.to_vec());
     options.retain(|option| !elsewhere.contains(option));
 
     let meant = closest(&option.name, options.iter().copied());

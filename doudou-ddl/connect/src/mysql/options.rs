@@ -491,7 +491,7 @@ mod tests {
         ] {
             let options = read(&format!("mysql://h/s?{parameters}")).unwrap();
             let zones = [options.client_zone, options.session_zone];
-            let shown = zones.map(|zone| zone.map(|zone| zone.to_string()).unwrap_or_default());
+            let shown = zones.map(|zone| zone.map_or_default(|zone| zone.to_string()));
             assert_eq!(shown, [client, session], "{parameters}");
         }
         assert!(read("mysql://h/s?loc=Asia/Shanghi").unwrap_err().contains("not a time zone"));

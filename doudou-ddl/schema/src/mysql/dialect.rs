@@ -185,10 +185,7 @@ impl Dialect for MySql {
         let table = self.table(trigger.table);
         let mut sql = self.remove(&trigger.name, trigger.table);
         for (event, body) in EVENTS.into_iter().zip([body.on_insert(), body.on_update()]) {
-            let order = trigger
-                .precedes
-                .map(|next| format!("PRECEDES {next}_{event} "))
-                .unwrap_or_default();
+            let order = trigger.precedes.map_or_default(|next| format!("PRECEDES {next}_{event} "));
             sql += &format!(
                 "; CREATE TRIGGER {}_{event} BEFORE {event} ON {table} FOR EACH ROW {order}BEGIN {body} END",
                 trigger.name

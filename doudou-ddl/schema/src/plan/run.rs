@@ -159,7 +159,7 @@ pub(crate) async fn cancel_on<F: Future>(
     flag: Option<Arc<AtomicBool>>,
     cancel: impl Fn() -> F,
 ) -> std::convert::Infallible {
-    let Some(flag) = flag else { return std::future::pending().await };
+    let Some(flag) = flag else { std::future::pending::<!>().await };
     loop {
         tokio::time::sleep(Duration::from_millis(100)).await;
         if flag.load(std::sync::atomic::Ordering::Relaxed) {

@@ -161,7 +161,7 @@ impl Session {
 
     /// Returns the first value of a query.
     pub(super) async fn value(&mut self, sql: &str) -> Result<String, Fault> {
-        Ok(self.query(sql).await?.first().map(Row::value).unwrap_or_default().to_owned())
+        Ok(self.query(sql).await?.first().map_or_default(Row::value).to_owned())
     }
 
     /// Returns [`SETTINGS`], and those that only some servers have.

@@ -260,5 +260,5 @@ pub(super) fn between(first: Span, last: Span) -> Range<usize> {
 
 /// Returns the name of a field, including `r#`.
 pub(super) fn name_of(field: &syn::Field) -> String {
-    field.ident.as_ref().map(ToString::to_string).unwrap_or_default()
+    field.ident.as_ref().map_or_default(ToString::to_string)
 }

@@ -68,7 +68,7 @@ pub(super) fn parse(text: &str) -> Result<BaseUrl, String> {
         return Err("it should end with the path, without `?` and `#`".to_owned());
     }
     let uri: Uri = text.parse().map_err(|_| "it isn't a URL".to_owned())?;
-    let authority = uri.authority().map(Authority::as_str).unwrap_or_default();
+    let authority = uri.authority().map_or_default(Authority::as_str);
     let (user, address) = match authority.rsplit_once('@') {
         Some((user, address)) => (Some(user.to_owned()), address),
         None => (None, authority),

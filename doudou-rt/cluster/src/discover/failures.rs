@@ -88,6 +88,6 @@ impl OutageReporter {
 
     /// Returns the duration of the outage, which is zero if there was none.
     pub(super) fn end(&mut self) -> Duration {
-        self.current.take().map(|outage| outage.since.elapsed()).unwrap_or_default()
+        self.current.take().map_or_default(|outage| outage.since.elapsed())
     }
 }

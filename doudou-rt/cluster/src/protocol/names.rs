@@ -337,7 +337,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn log_lost_name(&mut self, holder: Option<SocketAddr>, new_id: &Id) {
         let Some(times) = self.throttle.allow("own-name", self.clock.now()) else { return };
         let name = &self.id.name;
-        let holder = holder.map(|holder| holder.to_string()).unwrap_or_default();
+        let holder = holder.map_or_default(|holder| holder.to_string());
         match self.settings.on_conflict {
             OnConflict::Suffix if self.settings.has_default_name => {
                 tracing::info!(

@@ -182,7 +182,7 @@ impl Lanes {
     /// Counts one read against the credit, unless that is 0.
     fn spend_credit(&self) {
         let spend = |credit: usize| credit.checked_sub(1);
-        let _ = self.credit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend);
+        let _ = self.credit.try_update(Ordering::Relaxed, Ordering::Relaxed, spend);
     }
 
     /// Returns the lane of an SQL text, and creates it if there is none.

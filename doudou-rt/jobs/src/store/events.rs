@@ -313,7 +313,7 @@ impl Log {
     pub(crate) async fn head(&self) -> Result<Position> {
         let rest = "topic = ? AND place > 0 ORDER BY place DESC LIMIT 1";
         let last = self.select("place", i64::MAX, rest, [self.topic.into()]).await?.pop();
-        Ok(last.map(|event| event.position).unwrap_or_default())
+        Ok(last.map_or_default(|event| event.position))
     }
 
     /// Returns the next batch of events after `position`, and whether more may follow. Returns
@@ -418,7 +418,7 @@ impl Log {
         let has_lost_some = last_expired.as_ref().is_some_and(|event| event.placed_at >= time);
 
         // Do a binary search for the last event that was numbered before `time`.
-        let mut low = last_expired.map(|event| event.position).unwrap_or_default();
+        let mut low = last_expired.map_or_default(|event| event.position);
         let mut high = self.head().await?.place;
         while low.place < high {
             let middle = low.place + (high - low.place + 1) / 2;

@@ -313,7 +313,7 @@ impl Store {
         );
         let new: Vec<(String, String)> = self.db.query(&sql, (kind, &lines.after)).await?;
         // Unless the batch is full, the next scan starts from the beginning.
-        lines.after = new.get(BATCH - 1).map(|(line, _)| line.clone()).unwrap_or_default();
+        lines.after = new.get(BATCH - 1).map_or_default(|(line, _)| line.clone());
         Ok(new)
     }
 

@@ -11,7 +11,7 @@ impl Download {
     pub(crate) fn received(headers: &HeaderMap, body: Body) -> Self {
         let text = |name| headers.get(name).and_then(|value| str::from_utf8(value.as_bytes()).ok());
         let size = text(CONTENT_LENGTH).and_then(|size| size.parse().ok());
-        let disposition = text(CONTENT_DISPOSITION).map(Disposition::parse).unwrap_or_default();
+        let disposition = text(CONTENT_DISPOSITION).map_or_default(Disposition::parse);
         Self {
             source: DownloadBody::Stream(body, size),
             file_name: disposition.safe_file_name(),

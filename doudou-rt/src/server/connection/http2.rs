@@ -67,7 +67,7 @@ impl Http2 {
     /// Warns if h2 has closed a connection as a flood. Without h2 as a dependency, only the error's
     /// text shows `ENHANCE_YOUR_CALM`.
     pub(crate) fn note_error(&self, peer: SocketAddr, error: &hyper::Error) {
-        let reason = error.source().map(ToString::to_string).unwrap_or_default();
+        let reason = error.source().map_or_default(ToString::to_string);
         if reason.contains("excessive load") && self.flood_warning.allows() {
             tracing::warn!(
                 target: "doudou_rt::server::connection", %peer, reason,

@@ -81,7 +81,6 @@ fn load(cert: &Path, key: &Path) -> Result<ServerConfig, TlsError> {
 
     // rustls 0.23.48 deprecates ring for its lack of post-quantum algorithms. The database and etcd
     // clients use ring too, and aws-lc would add a large C library to the build.
-    #[allow(deprecated)]
     #[allow(deprecated, reason = "the driver and the server use ring")]
     let provider = Arc::new(ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)

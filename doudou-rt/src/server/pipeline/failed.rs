@@ -21,7 +21,7 @@ impl Pipeline {
     ) {
         let Some(failures) = &self.failures else { return };
 
-        let mut blame = input.blame().map(std::mem::take).unwrap_or_default();
+        let mut blame = input.blame().map_or_default(std::mem::take);
         if let Some((resource, Verdict::Shed)) = ticket.overload {
             let [_, trouble, _] = resource.texts();
             blame.error = Some(format!("the request was shed: its method {trouble}"));

@@ -21,7 +21,6 @@ use crate::server::ServeError;
 ///     doudou_rt::exit_code(serve().await)
 /// }
 /// ```
-#[must_use]
 pub fn exit_code(result: Result<(), impl Debug>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
     let error = format!("{error:?}");

@@ -22,7 +22,7 @@ const MANAGE_NAMES: [&str; 2] = ["manage", "management"];
 pub(crate) async fn report(handle: &Handle) -> Result<(), ServeError> {
     handle.reached(Stage::Serving).await;
     if handle.is_ready() {
-        let address = handle.local_addr().map(|address| address.to_string()).unwrap_or_default();
+        let address = handle.local_addr().map_or_default(|address| address.to_string());
         notify(&format!("READY=1\nSTATUS=serving on {address}\n"));
     }
     handle.reached(Stage::Leaving).await;

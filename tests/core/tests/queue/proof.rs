@@ -41,7 +41,7 @@ fn spawn(prepare: &str, test: &str, url: &str, name: &str) -> Child {
 /// Writes the two lines `KEY+` and `KEY-` with each write, or fails after the first. It prints
 /// `> stored KEY` or `> refused KEY` for each answer, and `> wrong …` for an unexpected one.
 async fn write_forever(db: Db, writer: String, mut random: StdRng) {
-    for number in 0_u64.. {
+    for number in 0..=u64::MAX {
         let key = format!("{writer}.{number}");
         let [first, second] = ["+", "-"].map(|end| format!("{key}{end}"));
         let fail = async |clause: &str| {

@@ -177,7 +177,7 @@ fn texts(json: &str) -> BTreeMap<&str, Vec<String>> {
         let items = serde_json::from_str(value.get()).unwrap_or_else(|_| vec![value]);
         items.into_iter().map(encode).collect()
     };
-    members.into_iter().map(|(name, value)| (name, value.map(items).unwrap_or_default())).collect()
+    members.into_iter().map(|(name, value)| (name, value.map_or_default(items))).collect()
 }
 
 fn pairs(json: &str) -> String {

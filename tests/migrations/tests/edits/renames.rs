@@ -157,7 +157,7 @@ impl Trial {
     fn add_reader(&mut self) -> Outcome {
         let mut arguments = "reader old".to_owned();
         for table in &self.tables {
-            let schema = self.schema(table).map(|schema| format!("{schema}.")).unwrap_or_default();
+            let schema = self.schema(table).map_or_default(|schema| format!("{schema}."));
             write!(arguments, " {schema}{PREFIX}{}", self.spelled(table, &table.name)).unwrap();
         }
         self.succeed(&arguments).map(drop)
@@ -270,7 +270,7 @@ impl Trial {
 
 /// Returns the name of a table for SQL.
 fn quoted(table: &Table) -> String {
-    let schema = table.schema.map(|schema| format!("{schema}.")).unwrap_or_default();
+    let schema = table.schema.map_or_default(|schema| format!("{schema}."));
     format!(r#"{schema}"{PREFIX}{}""#, table.name)
 }
 

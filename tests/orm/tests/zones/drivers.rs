@@ -250,7 +250,7 @@ async fn both_programs_read_the_same_times_or_a_warning_has_the_cure() {
                 SERVERS.iter().flat_map(|server| all.iter().map(move |own| (server, own)))
             {
                 let usual = init.unwrap_or(global);
-                let init = init.map(|zone| format!("SET time_zone = '{zone}'")).unwrap_or_default();
+                let init = init.map_or_default(|zone| format!("SET time_zone = '{zone}'"));
                 let set_up =
                     format!("SET GLOBAL time_zone = '{global}', GLOBAL init_connect = \"{init}\"");
                 database.run(&set_up).await.unwrap();

@@ -182,8 +182,7 @@ impl Reader<'_> {
         // Every variant has the tag, so the properties of the first one are the candidates. The
         // discriminator is tried before them.
         let discriminator = union["discriminator"]["propertyName"].as_str();
-        let properties =
-            alternatives.first().map(|first| property_names(&first.merged)).unwrap_or_default();
+        let properties = alternatives.first().map_or_default(|first| property_names(&first.merged));
         for tag in discriminator.into_iter().chain(properties) {
             let Some(all_values) = self.distinct_tag_values(union, &alternatives, tag) else {
                 continue;
@@ -366,7 +365,7 @@ impl Reader<'_> {
             }
             "array" => {
                 let item = self.merger.of(&merged["items"]).reference;
-                item.map(|reference| type_name(&reference)).unwrap_or_default() + "List"
+                item.map_or_default(|reference| type_name(&reference)) + "List"
             }
             "object" => property_names(merged).first().map_or("Map", |name| name).to_owned(),
             kind => kind.to_owned(),

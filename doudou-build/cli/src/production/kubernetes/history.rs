@@ -154,7 +154,7 @@ impl History {
         let mut candidates = last.into_iter().chain(self.good());
         if !candidates.any(|record| workload::is_same(&record.workload, &workload)) {
             let at = last.map_or(0, |last| last.at + 1);
-            let routes = last.map(|last| last.routes.clone()).unwrap_or_default();
+            let routes = last.map_or_default(|last| last.routes.clone());
             self.add(Record { at, workload, routes, ..Record::default() });
         }
     }

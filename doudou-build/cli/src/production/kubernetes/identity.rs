@@ -105,7 +105,7 @@ impl<'s, 'a> Holder<'s, 'a> {
         let path = service.kind().path(service.package);
         let mut documents = if path.exists() { documents::read(&path)? } else { Vec::new() };
         let position = workload::position(&documents, &service.name);
-        let workload = position.map(|position| documents.remove(position)).unwrap_or_default();
+        let workload = position.map_or_default(|position| documents.remove(position));
         let kubectl = Kubectl::new(&service.settings.destination).of(&workload);
         let service_secret = Secret::read(&kubectl, &service.name)?;
         let keys = Secret::read(&kubectl, &secret_name(service))?;

@@ -150,7 +150,7 @@ impl Collection {
 
     /// Returns the value of a key in this mapping, if it is a scalar.
     fn get(&self, key: &str) -> Option<Rc<Scalar>> {
-        for pair in self.children.chunks_exact(2) {
+        for pair in self.children.as_chunks().0 {
             if let [Some(name), value] = pair
                 && name.text == key
             {

@@ -130,7 +130,7 @@ pub(super) fn settings<'a>(system: &System<'a>, service: &Service<'a>, kind: Kin
 pub(super) fn fixed(service: &Service<'_>, kind: Kind) -> Vec<(&'static str, String)> {
     let mut variables = vec![
         ("GDD_PORT", service.port().to_string()),
-        ("GDD_MANAGE_PORT", service.manage_port().map(|port| port.to_string()).unwrap_or_default()),
+        ("GDD_MANAGE_PORT", service.manage_port().map_or_default(|port| port.to_string())),
         ("GDD_ROUTE_ROOT_PATH", service.settings.config.route_root_path.as_str().to_owned()),
     ];
     if kind == Kind::StatefulSet {

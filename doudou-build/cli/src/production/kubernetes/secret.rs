@@ -33,7 +33,7 @@ pub(super) struct Secret {
 impl Secret {
     pub(super) fn read(kubectl: &Kubectl, name: &str) -> Result<Self> {
         let live = kubectl.get("secret", name)?;
-        let values = live.as_found().map(decode).unwrap_or_default();
+        let values = live.as_found().map_or_default(decode);
         Ok(Self { name: name.to_owned(), live, values })
     }
 
@@ -52,7 +52,7 @@ impl Secret {
 
     /// Returns the values that the cluster has.
     pub(super) fn stored(&self) -> Variables {
-        self.live.as_found().map(decode).unwrap_or_default()
+        self.live.as_found().map_or_default(decode)
     }
 
     /// Returns the version that the cluster has.
@@ -167,7 +167,7 @@ impl Secret {
     /// Encodes some values. Unchanged ones keep their bytes, which need not be text.
     fn data(&self, values: &Variables) -> Data {
         let stored = self.stored();
-        let mut data = self.live.as_found().map(data_of).unwrap_or_default();
+        let mut data = self.live.as_found().map_or_default(data_of);
         data.retain(|name, _| values.contains_key(name));
         for (name, value) in values {
             if stored.get(name) != Some(value) {

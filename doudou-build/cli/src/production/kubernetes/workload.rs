@@ -196,7 +196,7 @@ impl Live {
         let declared = workload["spec"]["replicas"].as_u64();
         let before = self.same.as_ref().and_then(last_declared_replicas);
         let is_edited = self.same.is_some() && declared.is_some() && declared != before;
-        let number = declared.map(|replicas| replicas.to_string()).unwrap_or_default();
+        let number = declared.map_or_default(|replicas| replicas.to_string());
         set(workload, &["metadata", "annotations", REPLICAS], number);
         if !is_edited {
             self.copy_scale(workload);

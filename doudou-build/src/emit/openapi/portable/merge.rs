@@ -29,7 +29,7 @@ struct MapVariant {
 impl Object {
     /// Returns an object that holds a value of any of the variants.
     pub(super) fn any_of(components: &Components, variants: Vec<Self>) -> Self {
-        let required = variants.first().map(|first| first.required.clone()).unwrap_or_default();
+        let required = variants.first().map_or_default(|first| first.required.clone());
         let mut merged = Self { required, has_union: true, ..Self::default() };
 
         // Collect the schemas of each property, in the order in which the names first appear.

@@ -141,8 +141,8 @@ fn bytes(digits: &str) -> Vec<u8> {
     let digits = digits.as_bytes();
     let (odd_digit, pairs) = digits.split_at(digits.len() % 2);
     let mut bytes: Vec<u8> = odd_digit.iter().copied().map(hex_value).collect();
-    for pair in pairs.chunks_exact(2) {
-        bytes.push((hex_value(pair[0]) << 4) | hex_value(pair[1]));
+    for &[high, low] in pairs.as_chunks().0 {
+        bytes.push((hex_value(high) << 4) | hex_value(low));
     }
     bytes
 }

@@ -47,7 +47,7 @@ pub async fn apply(
 ) -> Result<Report, Error> {
     let lease = Box::pin(lock::lock(connection, apply.wait)).await?;
     connection.forget_tables();
-    connection.lease = lease.as_ref().map(Lease::watch).unwrap_or_default();
+    connection.lease = lease.as_ref().map_or_default(Lease::watch);
     let report = apply_without_lock(connection, desired, options, apply, progress).await;
     drop(lease);
     lock::unlock(connection).await;

@@ -384,6 +384,6 @@ fn select_future_parents(parent: &Pair<'_>, key: &ForeignKey) -> Option<String> 
 /// Returns the query for the values of the columns that a key references in an undeclared table.
 fn select_external_parents(key: &ForeignKey) -> String {
     let values: Vec<_> = key.references.iter().map(|name| identifier(name)).collect();
-    let database = key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
+    let database = key.database.as_ref().map_or_default(|name| identifier(name) + ".");
     format!("SELECT {} FROM {database}{}", aliased(&values), identifier(&key.table))
 }

@@ -250,7 +250,7 @@ fn add(pair: &Pair<'_>, index: &Index) -> Clause {
     let written = declared.unwrap_or(index);
     let column =
         sql::condition_definition(written, pair.server).or(words_definition(written, pair.server));
-    let column = column.map(|definition| format!("ADD COLUMN {definition}, ")).unwrap_or_default();
+    let column = column.map_or_default(|definition| format!("ADD COLUMN {definition}, "));
     let sql = format!("{column}ADD {}", sql::index(written, pair.server));
     match index.kind {
         IndexKind::Fulltext => Clause::new(Group::AddFulltext, sql),

@@ -458,7 +458,7 @@ fn redefinition(
     old_name: &str,
     moves_to: Option<Position<'_>>,
 ) -> String {
-    let position = moves_to.map(Position::sql).unwrap_or_default();
+    let position = moves_to.map_or_default(Position::sql);
     if old_name == desired.name {
         return sql::clause(|alter| alter.modify_column(pair.definition(desired, &position)));
     }

@@ -30,7 +30,7 @@ impl Connection {
         // It is idle for as long as the sync takes, which may be days.
         holder.query("SET wait_timeout = 2147483".to_owned()).await;
         let lease = Box::pin(lock::lock(&mut holder, wait)).await?;
-        self.lease = lease.as_ref().map(Lease::watch).unwrap_or_default();
+        self.lease = lease.as_ref().map_or_default(Lease::watch);
         Ok((lease, holder))
     }
 

@@ -18,7 +18,7 @@ impl Describe<'_> {
         }
 
         // The struct is copied, because its expressions can be listed only for editing.
-        let mut stated = self.stated.map(|(declared, _)| declared.clone()).unwrap_or_default();
+        let mut stated = self.stated.map_or_default(|(declared, _)| declared.clone());
         let stated: Vec<_> = stated.expressions_mut().collect();
         for sql in described.expressions_mut().filter(|sql| !stated.contains(sql)) {
             *sql = without_casts(sql, &enums);

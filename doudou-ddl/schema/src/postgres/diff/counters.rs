@@ -279,7 +279,7 @@ fn continuation(
     drawn: Option<String>,
 ) -> String {
     let name = column.counter.as_ref().and_then(|counter| counter.sequence.name.as_ref());
-    let name = string(&name.map(Name::to_string).unwrap_or_default());
+    let name = string(&name.map_or_default(Name::to_string));
     let (furthest, last) =
         if sequence.increment < 0 { ("least", "min") } else { ("greatest", "max") };
     let drawn = drawn.unwrap_or_else(|| sequence.first().to_string());

@@ -69,7 +69,8 @@ pub(crate) fn is_constant(sql: &str, table: &Table) -> bool {
 
 /// Returns the number of tokens in the name at the start, which may be qualified as in `a.b.c`.
 pub(super) fn path_length(tokens: &[Token<'_>]) -> usize {
-    1 + 2 * tokens[1..].chunks_exact(2).take_while(|pair| pair[0].is(".")).count()
+    let (pairs, _) = tokens[1..].as_chunks();
+    1 + 2 * pairs.iter().take_while(|[dot, _]| dot.is(".")).count()
 }
 
 /// Removes other tables' columns, such as `t.id`, from SQL that has a subquery. A column belongs to

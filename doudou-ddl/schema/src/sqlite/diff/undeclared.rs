@@ -334,7 +334,7 @@ pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
         Kind::Collation => "collation",
         Kind::Generated => "expression",
     };
-    let column = rule.inline.as_ref().map(|column| format!(" of `{column}`")).unwrap_or_default();
+    let column = rule.inline.as_ref().map_or_default(|column| format!(" of `{column}`"));
     (kind, format!("`{}`{column}", rule.name.as_ref().unwrap_or(&rule.sql)))
 }
 

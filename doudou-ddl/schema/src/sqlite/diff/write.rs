@@ -184,7 +184,7 @@ fn default_value(table: &Table, ty: &ColumnType, default: &DefaultValue) -> Resu
 /// Returns the clause that makes a column ignore case, or an empty text.
 pub(crate) fn collation(table: &Table, column: &Column) -> &'static str {
     let name = column.collation.as_ref().or(table.options.collation.as_ref());
-    let name = name.map(|name| name.to_lowercase()).unwrap_or_default();
+    let name = name.map_or_default(|name| name.to_lowercase());
     let ignores_case = name == "nocase" || name.ends_with("_ci");
     if column.ty.has_charset() && ignores_case { " COLLATE NOCASE" } else { "" }
 }

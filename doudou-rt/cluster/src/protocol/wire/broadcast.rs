@@ -37,7 +37,7 @@ pub(crate) enum Broadcast<'a> {
 impl<'a> Broadcast<'a> {
     pub(crate) fn encode(&self) -> Vec<u8> {
         // Serializing this type cannot fail.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, Malformed> {

@@ -146,7 +146,7 @@ pub(crate) struct Body {
 impl Request {
     pub(crate) fn encode(&self) -> Vec<u8> {
         // Serializing this type cannot fail.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
@@ -157,7 +157,7 @@ impl Request {
 impl Answer {
     pub(crate) fn encode(&self) -> Vec<u8> {
         // Serializing this type cannot fail.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {

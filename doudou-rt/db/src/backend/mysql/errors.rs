@@ -49,7 +49,7 @@ pub(super) fn is_stopped(error: &sqlx::Error) -> bool {
 
 /// Logs the remedy for the developer, because the returned message reaches the service's caller.
 fn beyond_charset(cause: &str, shape: Option<&'static Shape>) -> Error {
-    let table = shape.map(|shape| format!(" of `{}`", shape.name())).unwrap_or_default();
+    let table = shape.map_or_default(|shape| format!(" of `{}`", shape.name()));
     warn_once(format!(
         "the charset of a column{table} cannot hold a text ({cause}); declare \
          `#[dd(charset = \"utf8mb4\")]` and sync, or convert it in the program that owns the table"

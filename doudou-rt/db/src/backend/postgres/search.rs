@@ -21,7 +21,7 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
     let columns: Vec<_> = lookup.columns.iter().map(|column| sql.slot(column.clone())).collect();
     let slot_of = |name: &str| {
         let found = index.columns().zip(&columns).find(|(column, _)| *column == name);
-        found.map(|(_, slot)| slot.clone()).unwrap_or_default()
+        found.map_or_default(|(_, slot)| slot.clone())
     };
     let Keys { document, is_long } = keys(table, index, slot_of).ok_or_else(|| {
         Error::Unsupported(format!(

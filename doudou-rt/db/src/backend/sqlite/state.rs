@@ -34,7 +34,7 @@ impl State {
         let mut names = PRAGMAS.split(' ');
         let mut statements = Vec::new();
         for row in physical.fetch_all(AssertSqlSafe(sql + OTHERS)).await? {
-            let start = names.next().map(|name| format!("PRAGMA {name} = ")).unwrap_or_default();
+            let start = names.next().map_or_default(|name| format!("PRAGMA {name} = "));
             statements.push(start + row.try_get_unchecked::<&str, _>(0)?);
         }
         Ok(Self(statements))

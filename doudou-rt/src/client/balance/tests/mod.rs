@@ -49,7 +49,7 @@ impl Environment for Virtual {
 
     fn random(&self) -> u64 {
         let next = |state| Some(xorshift(state));
-        let state = self.state.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next);
+        let state = self.state.try_update(Ordering::Relaxed, Ordering::Relaxed, next);
         state.unwrap().wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 }

@@ -33,7 +33,7 @@ fn one_way_fields_are_accepted_only_where_no_value_is_lost() {
         (r#"serde_as(as = "F")"#, None, [false; 4]),
         (r#"serde_as(as = "_")"#, None, [true; 4]),
     ] {
-        let kind = kind.map(|kind| format!("#[schema(type = {kind:?})]")).unwrap_or_default();
+        let kind = kind.map_or_default(|kind| format!("#[schema(type = {kind:?})]"));
         let field = format!("#[{attribute}] {kind} pub a: u64");
         let uses = [(REQUEST, true), (RESPONSE, true), (REQUEST, false), (RESPONSE, false)];
         let accepted = uses.map(|(method, client)| schema(method, &field, client).is_some());

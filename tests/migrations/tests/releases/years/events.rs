@@ -67,9 +67,9 @@ impl Year {
         let serial = self.dice.serial();
         let major = major.unwrap_or(serial);
         let name = format!("{major}.0.{}", serial - major);
-        let origin = base.map(|base| format!(", from {}", base.name)).unwrap_or_default();
+        let origin = base.map_or_default(|base| format!(", from {}", base.name));
         self.story.push(format!("{title} {name}{origin}"));
-        let old = base.map(|base| base.structs.source(kind)).unwrap_or_default();
+        let old = base.map_or_default(|base| base.structs.source(kind));
         let new = structs.source(kind);
         for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
             let lines = own.lines().filter(|line| !other.contains(line));

@@ -198,7 +198,7 @@ impl Compared {
 
 /// Returns the expressions of wanted indexes that no existing index has.
 fn new_index_expressions(pair: &Pair) -> Vec<String> {
-    let existing = pair.old.as_ref().map(index_expressions).unwrap_or_default();
+    let existing = pair.old.as_ref().map_or_default(index_expressions);
     let mut texts = index_expressions(&pair.new);
     texts.retain(|text| !existing.contains(text));
     texts

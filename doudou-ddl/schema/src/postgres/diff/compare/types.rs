@@ -75,7 +75,7 @@ impl Compared {
 
 /// Reads the type `sql` from the plan of a cast to it, and from its row of [`queries::types`].
 fn read_type(sql: &str, plan: &[Row], rows: &[Row]) -> Type {
-    let ty = rows.first().map(inspect::ty).unwrap_or_default();
+    let ty = rows.first().map_or_default(inspect::ty);
     match read::cast(&read::without_brackets(&output(plan))) {
         Some((_, printed)) => ty.spelled(&printed),
         None => ty.spelled(sql),

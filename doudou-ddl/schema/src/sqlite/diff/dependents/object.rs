@@ -52,7 +52,7 @@ impl<'a> Object<'a> {
     pub(super) fn virtual_table(name: &str, sql: &'a str) -> Self {
         let tokens = code(sql);
         let module = tokens.iter().skip_while(|token| !is(Some(token), &["USING"])).nth(1);
-        let module = module.copied().map(key).unwrap_or_default();
+        let module = module.copied().map_or_default(key);
         let (options, columns): (Vec<_>, Vec<_>) =
             list(&tokens).into_iter().partition(|argument| is(argument.get(1), &["="]));
         let option = |name| {

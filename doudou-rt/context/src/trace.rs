@@ -287,7 +287,7 @@ mod tests {
             headers.append(TRACEPARENT, HeaderValue::from_str(parent).unwrap());
         }
         for state in states {
-            headers.append(TRACESTATE, HeaderValue::from_str(state).unwrap());
+            headers.append(TRACESTATE, HeaderValue::from_bytes(state.as_bytes()).unwrap());
         }
         TraceContext::from_headers(&headers)
     }

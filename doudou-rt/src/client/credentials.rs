@@ -263,7 +263,7 @@ impl Reply {
     /// Returns the `Authorization` header, or `None` if the token is missing or not a valid value.
     fn authorization(&self) -> Option<HeaderValue> {
         let token = self.access_token.as_ref()?;
-        let mut header = HeaderValue::try_from(format!("Bearer {token}")).ok()?;
+        let mut header = HeaderValue::try_from(format!("Bearer {token}").into_bytes()).ok()?;
         header.set_sensitive(true);
         Some(header)
     }

@@ -88,7 +88,7 @@ impl Endpoint {
                 challenge.extend([", ", name, "\"", value, "\""]);
             }
         }
-        let Ok(challenge) = HeaderValue::try_from(challenge) else { return };
+        let Ok(challenge) = HeaderValue::try_from(challenge.into_bytes()) else { return };
         headers.insert(WWW_AUTHENTICATE, challenge);
         headers.extend(others.into_iter().map(|other| (WWW_AUTHENTICATE, other)));
     }

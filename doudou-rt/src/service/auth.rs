@@ -56,7 +56,7 @@ impl Scheme {
             Self::ApiKey { place, name } => {
                 let text = format!("ApiKey realm=\"doudou\", in=\"{place}\", name=\"{name}\"");
                 // The name is omitted if it isn't valid in a header.
-                HeaderValue::try_from(text)
+                HeaderValue::try_from(text.into_bytes())
                     .unwrap_or(HeaderValue::from_static("ApiKey realm=\"doudou\""))
             }
         }
@@ -328,4 +328,15 @@ pub(crate) fn after_scheme<'h>(header: &'h HeaderValue, scheme: &str) -> Option<
     }
     let credentials = rest.strip_prefix(b" ")?;
     Some(credentials.trim_ascii())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_challenge_names_a_key_outside_ascii() {
+        let challenge = Scheme::ApiKey { place: KeyPlace::Query, name: "clé" }.challenge();
+        assert_eq!(challenge, "ApiKey realm=\"doudou\", in=\"query\", name=\"clé\"");
+    }
 }

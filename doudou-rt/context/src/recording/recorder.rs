@@ -331,6 +331,14 @@ mod tests {
     }
 
     #[test]
+    fn a_call_names_a_service_outside_ascii_as_its_caller() {
+        let recorder = Recorder::new("书店", LIMIT);
+        let caller = request(&recorder, "call")
+            .during(|| crate::recording::begin(Kind::Call, "GET").unwrap().caller());
+        assert!(caller.unwrap().as_bytes().ends_with(" 书店".as_bytes()));
+    }
+
+    #[test]
     fn failures_leave_room_for_ordinary_requests() {
         let recorder = Recorder::new("shop", LIMIT);
         for _ in 0..10_000 {

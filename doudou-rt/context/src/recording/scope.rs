@@ -209,7 +209,9 @@ impl OpenSpan {
     /// Returns the value of [`X_REQUEST_CALLER`](super::X_REQUEST_CALLER) for this span.
     pub fn caller(&self) -> Option<HeaderValue> {
         let key = self.recording.entry().key;
-        HeaderValue::try_from(format!("{key:x}-{} {}", self.index, self.recording.service)).ok()
+        let caller = format!("{key:x}-{} {}", self.index, self.recording.service);
+        // As a string, a name outside ASCII would be refused.
+        HeaderValue::try_from(caller.into_bytes()).ok()
     }
 }
 

@@ -131,7 +131,9 @@ impl Stored {
             inner.has_query = true;
         }
         for (name, value) in self.headers.into_iter().flatten() {
-            inner.headers.append(HeaderName::try_from(name).ok()?, value.try_into().ok()?);
+            // As a string, text outside ASCII would be refused.
+            let value = HeaderValue::try_from(value.into_bytes()).ok()?;
+            inner.headers.append(HeaderName::try_from(name).ok()?, value);
         }
         // The media type is among the headers, which take precedence.
         inner.body = match self.body {
@@ -183,4 +185,19 @@ fn join(pairs: &Pairs) -> String {
         .map(|(name, value)| format!("{name}={value}"))
         .collect::<Vec<_>>()
         .join("&")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_with_text_outside_ascii_is_restored() {
+        let client = Client::new("http://shop.test").unwrap();
+        let request =
+            client.request(http::Method::POST).literal("/notes").header("x-name", "jürgen");
+        let stored = Stored::new(request, client.base_url().len()).unwrap();
+        let restored = stored.restore(&client).expect("the call isn't damaged");
+        assert_eq!(restored.inner.headers["x-name"], "jürgen");
+    }
 }

@@ -130,7 +130,7 @@ fn unsatisfiable(size: u64) -> Result<Response, Rejection> {
 }
 
 fn value(text: &str) -> Result<HeaderValue, Rejection> {
-    HeaderValue::from_str(text).map_err(|error| Problem::internal(&error).into())
+    HeaderValue::from_bytes(text.as_bytes()).map_err(|error| Problem::internal(&error).into())
 }
 
 /// Returns a header value, or `None` if it is absent or not ASCII.

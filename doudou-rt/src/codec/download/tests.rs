@@ -34,6 +34,13 @@ async fn the_head_says_what_the_body_is() {
 }
 
 #[tokio::test]
+async fn a_content_type_may_have_text_outside_ascii() {
+    let content_type = "text/plain; name=\"ä.txt\"";
+    let response = ask(Method::GET, &[], Download::new("a").with_content_type(content_type)).await;
+    assert_eq!(response.headers()[CONTENT_TYPE], content_type);
+}
+
+#[tokio::test]
 async fn one_range_is_sent_alone() {
     let response = ask(Method::GET, &[(RANGE, "bytes=2-4")], Download::new("0123456789")).await;
     assert_eq!(response.status(), 206);

@@ -42,8 +42,10 @@ pub fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// Returns cargo's target folder. This program is in `PROFILE/deps` or `PROFILE/examples`.
+/// Returns cargo's target folder. This program is below `PROFILE/build` or in `PROFILE/examples`.
 pub fn target() -> PathBuf {
     let program = std::env::current_exe().expect("the program has a path");
-    program.ancestors().nth(3).expect("the program is in a target folder").to_owned()
+    let is_outputs = |folder: &&Path| folder.ends_with("build") || folder.ends_with("examples");
+    let profile = program.ancestors().find(is_outputs).and_then(Path::parent);
+    profile.and_then(Path::parent).expect("the program is in a target folder").to_owned()
 }

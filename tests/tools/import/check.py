@@ -60,11 +60,12 @@ class Build:
             if artifact["target"]["name"] == "doudou":
                 self.doudou = Path(artifact["executable"])
             self.libraries[artifact["target"]["name"]] = artifact["filenames"][0]
+        # Cargo gives each build of a crate its own folder.
+        self.search = [f"-Ldependency={folder}" for folder in self.doudou.parent.glob("build/*/*/out")]
 
     def compile(self, source, name, dependencies, *options, tool="rustc", env=None):
         externs = [f"--extern={it}={self.libraries[it]}" for it in (it.replace("-", "_") for it in dependencies)]
-        search = ["-L", f"dependency={self.doudou.parent / 'deps'}"]
-        return run(tool, source, "--edition=2024", f"--crate-name={name}", *search, *externs, *options, env=env)
+        return run(tool, source, "--edition=2024", f"--crate-name={name}", *self.search, *externs, *options, env=env)
 
     def library(self, package, emit, env=None):
         """Compiles a package's library without warnings, with only its declared dependencies."""

@@ -51,27 +51,40 @@ fn measure(tables: u32, uses: &str) -> Result<Vec<f64>> {
     let root = "pub mod domain; doudou_db::include_tables!(pub mod dao, \"domain\");";
     fs::write(folder.join("lib.rs"), root.to_owned() + &repeat(uses))?;
     let mut times = vec![shortest(Command::new(&program).arg("--generate"), folder)?];
-    let deps = program.with_file_name("deps");
+    let outputs = output_folders(&program.with_file_name("build"));
     for mode in MODES {
         let mut rustc = Command::new("rustc");
-        rustc.args(["lib.rs", "--edition=2024", "--crate-type=lib", "-L"]).arg(&deps).args(mode);
+        rustc.args(["lib.rs", "--edition=2024", "--crate-type=lib"]).args(mode);
+        for output in &outputs {
+            rustc.arg("-L").arg(output);
+        }
         for name in ["doudou_db", "doudou_ddl"] {
-            rustc.arg(format!("--extern={name}={}", library(&deps, name)?.display()));
+            rustc.arg(format!("--extern={name}={}", library(&outputs, name)?.display()));
         }
         times.push(shortest(&mut rustc, folder)?);
     }
     Ok(times)
 }
 
+/// Returns the folders `PACKAGE/HASH/out`, in which cargo keeps each build of a crate.
+fn output_folders(build: &Path) -> Vec<PathBuf> {
+    let builds = entries(build).flat_map(|package| entries(&package.path()));
+    builds.map(|build| build.path().join("out")).collect()
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten()
+}
+
 /// Returns the newest build of a dependency of this program.
-fn library(deps: &Path, name: &str) -> Result<PathBuf> {
-    let files = fs::read_dir(deps)?.flatten().filter(|file| {
+fn library(outputs: &[PathBuf], name: &str) -> Result<PathBuf> {
+    let files = outputs.iter().flat_map(|output| entries(output)).filter(|file| {
         let file = file.file_name().display().to_string();
         file.starts_with(&format!("lib{name}-")) && file.ends_with(".rlib")
     });
     let newest =
         files.max_by_key(|file| file.metadata().and_then(|metadata| metadata.modified()).ok());
-    Ok(newest.ok_or_else(|| format!("no {name} in {}", deps.display()))?.path())
+    Ok(newest.ok_or_else(|| format!("no build of {name} was found"))?.path())
 }
 
 /// Returns the CPU milliseconds of the shorter of two runs.

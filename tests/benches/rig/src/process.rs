@@ -66,11 +66,9 @@ pub fn build(programs: &[&str], profile: &str) -> Result<PathBuf, Error> {
     if !cargo.status()?.success() {
         return Err("the programs of the rig can't be built".into());
     }
-    // This program is in `<target>/<profile>/deps`. The `dev` profile uses the folder `debug`.
+    // The `dev` profile uses the folder `debug`.
     let folder = if profile == "dev" { "debug" } else { profile };
-    let program = env::current_exe()?;
-    let target = program.ancestors().nth(3).ok_or("this program isn't in a target folder")?;
-    Ok(target.join(folder))
+    Ok(doudou_test_support::target().join(folder))
 }
 
 /// A server program.

@@ -28,7 +28,7 @@ fn every_layout_builds_without_warnings() {
     let check = run(&["clippy", "--keep-going"]);
     let generated = |member: &str, file: &str| {
         let mut dirs = check.messages.iter().filter_map(|message| message["out_dir"].as_str());
-        let dir = dirs.find(|dir| dir.contains(&format!("/build/{member}-"))).unwrap();
+        let dir = dirs.find(|dir| dir.contains(&format!("/build/{member}/"))).unwrap();
         std::fs::read_to_string(format!("{dir}/{file}")).unwrap()
     };
     assert!(generated("crate-root", "code_svc.openapi.json").contains("\"price\""));

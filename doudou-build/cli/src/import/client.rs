@@ -74,7 +74,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     products.push((REPORT.into(), format!("<!-- {MARKER} -->\n{}", report(&api, None))));
     if !is_handwritten(&folder, "Cargo.toml") {
         let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
-        let dependencies = super::dependencies(&code, vec![runtime]);
+        let dependencies = super::allow_unused_regex(super::dependencies(&code, vec![runtime]));
         let values = [("marker", MARKER), ("package", &package), ("dependencies", &dependencies)];
         products.push(("Cargo.toml".into(), fill(template!("document/client.toml.in"), &values)));
     }

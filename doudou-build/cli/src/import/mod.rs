@@ -314,6 +314,15 @@ fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
     lines.join("\n")
 }
 
+/// Appends the table that keeps cargo from advising to remove `regex`, if a manifest depends on it.
+fn allow_unused_regex(mut dependencies: String) -> String {
+    if dependencies.contains(REGEX) {
+        dependencies.push_str("\n\n[lints.cargo]\n");
+        dependencies.push_str(r#"unused_dependencies = "allow" # garde needs regex's features"#);
+    }
+    dependencies
+}
+
 /// Returns the features of garde that the rules in `code` need, or `None` if it has no rules.
 fn garde_features(code: &str) -> Option<Vec<&'static str>> {
     let mut rules = String::new();

@@ -194,7 +194,7 @@ fn dependencies(code: &Verified, source: &CrateSource, database: Option<&Databas
     if lines.contains(super::REGEX) {
         for_build.push(format!("{} # gives garde's derive the Unicode classes", super::REGEX));
     }
-    format!("{lines}\n\n[build-dependencies]\n{}", for_build.join("\n"))
+    super::allow_unused_regex(format!("{lines}\n\n[build-dependencies]\n{}", for_build.join("\n")))
 }
 
 /// Returns the path of a server URL, which may be empty, or `None` if it has unusual characters.

@@ -58,6 +58,7 @@ fn a_document_becomes_a_compatible_service() {
         ],
     );
     assert_has(&folder.read("Cargo.toml"), &[r#"features = ["derive", "regex", "url"]"#]);
+    assert_has(&folder.read("Cargo.toml"), &["[lints.cargo]\nunused_dependencies = \"allow\""]);
     assert_has(&folder.read("README.md"), &[":6060/v1/go-doudou/doc"]);
     assert_has(&folder.read("build.rs"), &["  .compatible_with(\"src/original.json\")"]);
     folder.run(0, "cargo fmt --check && doudou generate --check && doudou diff ../api.yaml");

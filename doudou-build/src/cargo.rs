@@ -82,7 +82,7 @@ fn watch(path: &Path) {
 pub(crate) fn backdate(path: &Path) {
     let Some(script) = BuildScript::current() else { return };
     let Ok(file) = std::fs::File::options().write(true).open(path) else { return };
-    let timestamp = script.out_dir.with_file_name("invoked.timestamp");
+    let timestamp = script.out_dir.with_file_name("run").join("invoked.timestamp");
     if let Ok(start) = timestamp.metadata().and_then(|metadata| metadata.modified()) {
         let _ = file.set_modified(start);
     }

@@ -52,7 +52,7 @@ impl Inputs {
             self.paths.insert(manifest.to_owned());
         }
         if let Some(out_dir) = message["out_dir"].as_str() {
-            self.read_script_output(id, &Path::new(out_dir).with_file_name("output"));
+            self.read_script_output(id, &script_output(out_dir.as_ref()));
         }
         if message["message"]["level"] == "error" {
             self.read_error(&message["message"]);
@@ -118,4 +118,11 @@ impl Inputs {
             self.add(path.as_ref());
         }
     }
+}
+
+/// Returns the file in which cargo keeps what the build script with this `OUT_DIR` printed.
+fn script_output(out_dir: &Path) -> PathBuf {
+    let file = out_dir.with_file_name("run").join("stdout");
+    // A project with older doudou crates may pin a cargo before 1.100.
+    if file.exists() { file } else { out_dir.with_file_name("output") }
 }

@@ -74,7 +74,7 @@ fn watched(folder: &Folder, name: &str) -> Vec<String> {
             && message["package_id"].as_str().unwrap().contains(name)
     });
     let out_dir = script.unwrap()["out_dir"].as_str().unwrap().to_owned();
-    let printed = fs::read_to_string(Path::new(&out_dir).with_file_name("output")).unwrap();
+    let printed = fs::read_to_string(Path::new(&out_dir).with_file_name("run/stdout")).unwrap();
     let paths = printed.lines().filter_map(|line| line.split_once("rerun-if-changed="));
     paths.map(|(_, path)| path.to_owned()).collect()
 }

@@ -73,6 +73,24 @@ fn every_input_of_a_build_is_watched() {
 }
 
 #[test]
+fn an_input_of_a_build_script_is_watched_before_the_first_success() {
+    let folder = package(r#"include!(env!("CODE"))"#);
+    let script = r#"fn main() {
+        let name = std::fs::read_to_string("../name").unwrap();
+        println!("cargo::rerun-if-changed=../name");
+        println!("cargo::rustc-env=CODE={name}");
+    }"#;
+    folder.write("build.rs", script);
+    folder.write("src/right.txt", "7");
+    folder.write("../name", "wrong.txt");
+    let mut running = start(&folder, "doudou run");
+    running.wait_for("not started;");
+    running.wait_for("watching");
+    folder.write("../name", "right.txt");
+    running.wait_for("built from 7");
+}
+
+#[test]
 fn the_profile_and_the_features_reach_cargo() {
     let folder = package(r#"format!("{:?}", (cfg!(debug_assertions), cfg!(feature = "loud")))"#);
     assert_eq!(start(&folder, "doudou run").wait_for("built from "), "(true, false)");

@@ -178,7 +178,7 @@ impl Check {
     /// Whether the build script has just been run.
     fn ran_the_script(&self) -> bool {
         let is_script = |line: &str| {
-            line.trim_start().starts_with("Running `") && line.ends_with("/build-script-build`")
+            line.trim_start().starts_with("Running `") && line.ends_with("/build_script_build`")
         };
         self.errors.lines().any(is_script)
     }

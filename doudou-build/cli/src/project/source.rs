@@ -10,8 +10,9 @@ use crate::origin::{GIT_REFERENCES, Origin};
 use crate::outcome::Result;
 use crate::{files, output};
 
-/// The crates that a workspace declares for its members.
-const SHARED: [&str; 4] = ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-link"];
+/// The crates that a workspace declares for its members. Cargo warns of one that no member uses, so
+/// a linked client names doudou-link itself.
+const SHARED: [&str; 3] = ["doudou-rt", "doudou-build", "doudou-ddl"];
 
 /// The place from which a new package gets the doudou crates.
 pub(crate) struct CrateSource {

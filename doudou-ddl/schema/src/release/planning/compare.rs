@@ -34,8 +34,8 @@ pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<
     compare_with(kind, old, old_name, new, None).differences
 }
 
-/// Like [`compare`], with the findings. With `edition`, which has the [numbered enums](super::Release::numbered_enums)
-/// of `new`, it applies the edition's rules as for tables that have rows.
+/// Like [`compare`], with the findings. With `edition`, which has the table and the column of each
+/// numbered enum of `new`, it applies the edition's rules as for tables that have rows.
 #[must_use]
 pub fn compare_with(
     kind: Kind,

@@ -54,7 +54,7 @@ class Images:
         script(root / "opt/bin/cargo", CARGO.format(target=quote(target), home=quote(cargo_home), variables=variables))
         self.commit(root, builder, "--env", "PATH=/opt/bin:/opt/rust/bin:/usr/bin", "--env", "HOME=/root")
 
-        root = self.folders("runtime", "etc/ssl/certs", "tmp", "home/nonroot")
+        root = self.folders("runtime", "etc/ssl/certs", "lib", "tmp", "home/nonroot")
         (root / "tmp").chmod(0o1777)
         # An HTTPS client needs at least one trusted authority, which the real image has.
         shutil.copy(Path(__file__).parents[2] / "fixtures/tls/authority.pem", root / "etc/ssl/certs/ca-certificates.crt")
@@ -62,6 +62,8 @@ class Images:
         for library in re.findall(r"(/\S+) \(", run("ldd", target / "debug/doudou")):
             (root / library[1:]).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(library, root / library[1:])
+            # The builder has the system's linker, whose programs don't look in the folder of another GCC.
+            shutil.copy(library, root / "lib")
         self.commit(root, runtime, "--user", "65532", "--workingdir", "/home/nonroot")
 
         root = self.folders("busybox", "bin")

@@ -814,6 +814,8 @@ export interface Problem {
   detail?: string;
   instance?: string;
   code?: string;
+  /** The code in the envelope, if the service has one. */
+  envelopeCode?: number | string;
   /** The invalid parts of the request. */
   errors?: { detail: string; pointer?: string; parameter?: string; in?: string; rule?: string; min?: number; max?: number }[];
 }
@@ -890,7 +892,9 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
   const problem = { title: statusText || "Error", ...(sent ?? { detail }), status };
 
   const bodies = { json, text, bytes: new Blob([bytes]) };
-  const candidates = declared.concat(errorFormat ?? []).filter((it) => {
+  // The router's 404 is never a declared error.
+  const possible = response.headers.has("x-doudou-no-route") ? [] : declared;
+  const candidates = possible.concat(errorFormat ?? []).filter((it) => {
     if (!it.status) return sent && sent.code === it.code;
     if (!hasStatus(response, it.status) || (sent && !it.types?.includes(problemType))) return false;
     return it.body ? fits(bodies[it.body], it.shape ?? "any") : !text;

@@ -58,7 +58,17 @@ fn instructions(size: usize) -> BTreeMap<String, u64> {
         }
     }
     // At these sizes, sorting and B-trees use linear searches.
-    let is_ours = |name: &str| name.contains("doudou_") || name.contains("annotate_snippets");
     counts.retain(|name, _| is_ours(name) && !name.contains("Ord"));
     counts
+}
+
+/// Whether this project or its diagnostics renderer defines the function with this mangled name.
+///
+/// The first crate in the name defines it, and is written as `Cs`, a hash, `_`, a length and the
+/// crate's name. Later ones belong to its type arguments.
+fn is_ours(symbol: &str) -> bool {
+    let Some((_, from_hash)) = symbol.split_once("Cs") else { return false };
+    let Some((_, from_length)) = from_hash.split_once('_') else { return false };
+    let name = from_length.trim_start_matches(|c: char| c.is_ascii_digit());
+    name.starts_with("doudou_") || name.starts_with("annotate_snippets")
 }

@@ -34,7 +34,9 @@ fn round(target: &Target, wire: &mut Wire) {
     status(wire, b"GET /goods?size=10 HTTP/1.1\r\nHost: x\r\n\r\n", 200);
     status(wire, b"GET /goods/8 HTTP/1.1\r\nHost: x\r\n\r\n", 404);
     status(wire, b"GET /panic HTTP/1.1\r\nHost: x\r\n\r\n", 500);
-    status(wire, b"GET /events?count=50 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", 200);
+    wire.send("GET /events?count=50 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+    assert_eq!(wire.head().unwrap().status, 200);
+    while wire.read() > 0 {}
     *wire = Wire::connect(address);
     status(wire, &request("POST /goods", "application/json", b"{\"name\":"), 400);
     status(wire, &request("POST /import", "text/plain", &vec![0; 200_000]), 200);

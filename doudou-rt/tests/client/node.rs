@@ -164,7 +164,7 @@ async fn answer(
         Act::Headers(status, headers) => {
             let mut response = number(status, 0);
             for (name, value) in headers {
-                response.headers_mut().insert(name, value.try_into().unwrap());
+                response.headers_mut().insert(name, value.as_bytes().try_into().unwrap());
             }
             response
         }

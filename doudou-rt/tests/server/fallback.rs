@@ -123,14 +123,16 @@ async fn the_fallback_sees_the_path_that_a_layer_has_rewritten() {
 
 /// Starts a server, and returns the client's and the application's end of an upgraded connection.
 async fn upgraded(config: Config) -> (Running, Wire, TokioIo<Upgraded>) {
-    request_upgrade(config, "upgrade", StatusCode::SWITCHING_PROTOCOLS).await
+    let (server, wire, socket) =
+        request_upgrade(config, "upgrade", StatusCode::SWITCHING_PROTOCOLS).await;
+    (server, wire, socket.unwrap())
 }
 
 async fn request_upgrade(
     config: Config,
     connection: &str,
     status: StatusCode,
-) -> (Running, Wire, TokioIo<Upgraded>) {
+) -> (Running, Wire, hyper::Result<TokioIo<Upgraded>>) {
     let (sender, mut upgrades) = unbounded_channel();
     let accept = async move |request: Request| {
         sender.send(hyper::upgrade::on(request)).unwrap();
@@ -141,13 +143,18 @@ async fn request_upgrade(
     let mut wire = Wire::connect(&server.address).await;
     wire.request("GET", "/raw", &format!("connection: {connection}\r\nupgrade: raw\r\n")).await;
     assert_eq!(wire.answer().await.unwrap().status, status);
-    (server, wire, TokioIo::new(upgrades.recv().await.unwrap().await.unwrap()))
+    (server, wire, upgrades.recv().await.unwrap().await.map(TokioIo::new))
 }
 
 #[tokio::test]
 async fn the_socket_of_a_refused_upgrade_is_unusable() {
-    let (_server, _wire, mut socket) =
+    let (_server, _wire, socket) =
         request_upgrade(config(), "upgrade, close", StatusCode::FORBIDDEN).await;
+    let mut socket = match socket {
+        Ok(socket) => socket,
+        // From version 1.13 on, hyper itself keeps the socket from the handler.
+        Err(error) => return assert!(error.is_canceled(), "{error}"),
+    };
     assert_eq!(socket.write_u8(0).await.unwrap_err().kind(), ErrorKind::ConnectionAborted);
     assert_eq!(socket.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionAborted);
 }

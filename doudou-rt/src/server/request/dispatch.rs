@@ -93,7 +93,7 @@ pub(crate) struct Steps {
 }
 
 impl Drop for Dispatcher {
-    /// hyper next hands the socket to any handler that awaits an upgrade, even after a 403.
+    /// hyper 1.12 next hands the socket to any handler that awaits an upgrade, even after a 403.
     fn drop(&mut self) {
         // Fails if a response has switched protocols.
         let _ = self.steps.connection.upgrade.set(None);

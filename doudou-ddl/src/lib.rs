@@ -14,10 +14,12 @@ pub mod emit;
 pub use doudou_ddl_codegen::{ParseError, Parsed, compile, parse};
 pub use doudou_macros::Table;
 #[cfg(feature = "mysql")]
-pub use doudou_schema::mysql::database::{self, apply, inspect};
+pub use doudou_schema::mysql::database;
+#[cfg(feature = "mysql")]
+pub use doudou_schema::mysql::database::{apply, inspect};
 pub use doudou_schema::mysql::diff::{diff, diff_understood};
-pub use doudou_schema::mysql::model::{self, Schema, Server};
-pub use doudou_schema::mysql::{normalise, sql};
+pub use doudou_schema::mysql::model::{Schema, Server};
+pub use doudou_schema::mysql::{model, normalise, sql};
 pub use doudou_schema::plan::rendered::{AtStake, Change, Plan, Statement};
 pub use doudou_schema::plan::{Allow, Conflict, Estimate, Kept, Options, Risk, Sign};
 #[cfg(feature = "sqlite")]

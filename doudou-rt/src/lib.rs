@@ -54,7 +54,8 @@ pub mod testing;
 pub mod topics;
 
 pub use body::Body;
-pub use body::base64::{self, Base64};
+pub use body::base64;
+pub use body::base64::Base64;
 pub use body::download::Download;
 pub use body::events::{EventStream, StreamError};
 pub use body::http_date::HttpDate;

@@ -48,7 +48,7 @@ const operations: Record<string, (call: Call) => Promise<Result>> = {
 
   async post_goods({ good }) {
     const result = await api.postGoods({ body: good });
-    return { ...result, data: [result.response.headers.get("location"), result.data] };
+    return { ...result, data: [result.response?.headers.get("location"), result.data] };
   },
 
   add_pictures({ id, text, files, details }) {

@@ -45,7 +45,7 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         products.extend(client::copy(package, Declared::only(&services)?, &folder, is_member)?);
     }
     if let Some(linked) = client::linked(&workspace, package) {
-        let (_, files) = client::link(&workspace, package, linked.folder())?;
+        let (_, files) = client::link(&workspace, package, linked.folder(), false)?;
         products.extend(files);
     }
     products.retain(|(path, text)| !is_up_to_date(path, text));

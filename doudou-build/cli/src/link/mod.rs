@@ -39,15 +39,20 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         Some(package) => package.folder().to_owned(),
         None => callee.folder().join("client"),
     };
-    let (_, mut crate_files) = client::link(&workspace, callee, &folder)?;
-    crate_files.retain(|(path, text)| std::fs::read_to_string(path).ok().as_ref() != Some(text));
-    let mut root_manifest = match membership::find(&folder)? {
-        Some(membership) if membership.root == workspace.root => membership.manifest,
+    let mut membership = match membership::find(&folder)? {
+        Some(membership) if membership.root == workspace.root => membership,
         _ => {
             return Err(failure!("{} can't be a member of the workspace", files::shown(&folder))
                 .help("check `workspace.exclude` in the root Cargo.toml"));
         }
     };
+    let mut inherits_generator = false;
+    if client::linked(&workspace, callee).is_none() {
+        inherits_generator = CrateSource::declare(client::GENERATOR, &mut membership)?;
+    }
+    let mut root_manifest = membership.manifest;
+    let (_, mut crate_files) = client::link(&workspace, callee, &folder, inherits_generator)?;
+    crate_files.retain(|(path, text)| std::fs::read_to_string(path).ok().as_ref() != Some(text));
 
     let mut edits = Vec::new();
     let dependency = caller

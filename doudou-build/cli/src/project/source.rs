@@ -11,7 +11,7 @@ use crate::outcome::Result;
 use crate::{files, output};
 
 /// The crates that a workspace declares for its members. Cargo warns of one that no member uses, so
-/// a linked client names doudou-link itself.
+/// doudou-link is added only with the first linked client.
 const SHARED: [&str; 3] = ["doudou-rt", "doudou-build", "doudou-ddl"];
 
 /// The place from which a new package gets the doudou crates.
@@ -60,6 +60,23 @@ impl CrateSource {
             manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &lines)?;
         }
         Ok(Self { origin, is_inherited, is_new, folder: PathBuf::new() })
+    }
+
+    /// Declares one more crate in the workspace's manifest, which the caller saves. Returns whether
+    /// members can inherit it, which they can't if the workspace declares no doudou crates.
+    pub(crate) fn declare(name: &str, workspace: &mut Membership) -> Result<bool> {
+        let document = workspace.manifest.parse_toml()?;
+        let declared = |name| document.get("workspace")?.get("dependencies")?.get(name);
+        if declared(name).is_some() {
+            return Ok(true);
+        }
+        let entry = SHARED.into_iter().find_map(declared);
+        let Some(origin) = entry.and_then(|entry| origin_of(entry, workspace)) else {
+            return Ok(false);
+        };
+        let line = declarations(&origin, &[name], &workspace.root, false);
+        manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &line)?;
+        Ok(true)
     }
 
     /// Sets the folder for which paths are spelled.

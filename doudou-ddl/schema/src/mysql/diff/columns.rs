@@ -3,8 +3,8 @@
 use doudou_text::hex;
 
 use super::conversion::{self, Effect, shown};
-use super::counts::{self, Rows};
-use super::table::Pair;
+use super::counts;
+use super::pair::{Pair, Rows, own_check};
 use crate::declared::{self, reading::is_parsed_text};
 use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
@@ -67,13 +67,6 @@ fn longest_increasing(values: &[usize]) -> Vec<usize> {
     }
     places.reverse();
     places
-}
-
-/// Returns the column-level check, which only MariaDB keeps.
-pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check> {
-    let is_own =
-        |check: &&Check| check.column.as_deref().is_some_and(|name| same_name(name, column));
-    table.checks.iter().find(is_own)
 }
 
 /// Compares the desired and the actual definition of a column.

@@ -1,8 +1,8 @@
 //! Counts the rows in which a computed value changes or doesn't fit.
 
 use super::conversion::{differ, rounded, shown};
-use super::counts::{self, Rows};
-use super::table::Pair;
+use super::counts;
+use super::pair::{Pair, Rows};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, same_name};
 use crate::mysql::sql::{identifier, string};
 use crate::plan::wording::CHANGED;

@@ -4,21 +4,12 @@
 //! that it will have: its converted current value, or the initial value of a new column.
 
 use super::conversion::{self, Effect, collated, rounded};
-use super::table::Pair;
+use super::pair::{Pair, Rows};
 use crate::mysql::model::{
     Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table,
 };
 use crate::mysql::sql::{self, identifier, string};
 use crate::plan::{AtStake, Cause};
-
-/// A subset of a table's rows, selected by a condition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Rows {
-    /// The SQL condition that selects the rows.
-    pub(super) condition: String,
-    /// A description of the rows.
-    pub(super) what: Cause,
-}
 
 /// Predicts the values of a table's columns after the plan has run.
 struct Projection<'a> {

@@ -5,10 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use super::clause::{Clause, Group};
 use super::counts::{Parent, orphans};
 use super::keys::{describe, same_foreign_key};
+use super::pair::Pair;
 use super::statements::{add_key, drop_key, object};
-use super::table::{Clause, Delta, Group, Pair};
+use super::table::Delta;
 use super::table_plan::TablePlan;
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, same_name};

@@ -1,7 +1,8 @@
 //! The indexes, checks and foreign keys of one table.
 
+use super::clause::{Clause, Group};
 use super::counts::{self, duplicates};
-use super::table::{Clause, Group, Pair};
+use super::pair::Pair;
 use crate::mysql::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, same_name};
 use crate::mysql::sql::search::{words_column, words_definition, words_name};
 use crate::mysql::sql::{self, identifier};

@@ -3,8 +3,8 @@
 //! The servers have no statement for that. So the column gets the new labels beside the old ones,
 //! its rows are updated, and the table's main statement removes the old labels.
 
-use super::columns::own_check;
-use super::table::{Clause, Group, Pair, alter};
+use super::clause::{Clause, Group, alter};
+use super::pair::{Pair, own_check};
 use crate::mysql::model::{Column, ColumnType, same_name};
 use crate::mysql::sql::{self, identifier, string};
 use crate::plan::{Change, Edit, Object, Risk, Statement};

@@ -3,6 +3,7 @@
 //! A table is *declared* as its struct spells it, *desired* in canonical form, *actual* as it
 //! exists in the database, and *original* before its renames.
 
+mod clause;
 mod columns;
 mod complete;
 mod computed;
@@ -17,6 +18,7 @@ pub(crate) mod live;
 mod method;
 mod options;
 mod order;
+mod pair;
 mod partitions;
 mod renames;
 mod spellings;
@@ -37,8 +39,7 @@ pub(crate) use spellings::Spellings;
 pub(crate) use {
     conversion::{differ, rounded},
     method::Method,
-    table::sessions_zone,
-    zone::{follows_zone, is_local},
+    zone::{follows_zone, is_local, sessions_zone},
 };
 
 use crate::mysql::model::{Schema, Server, Table, by_name};

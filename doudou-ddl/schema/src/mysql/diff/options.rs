@@ -3,8 +3,8 @@
 //! An option that the struct omits means the database's default. The exceptions stay as they are:
 //! partitions, encryption, tablespaces, a generated invisible key and the collation.
 
-use super::counts::Rows;
-use super::table::{Clause, Group, Pair};
+use super::clause::{Clause, Group};
+use super::pair::{Pair, Rows};
 use crate::mysql::model::TableOptions;
 use crate::mysql::sql::{self, string};
 use crate::plan::{Allow, Change, Edit, Object, Risk};

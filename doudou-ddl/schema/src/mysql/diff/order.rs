@@ -4,10 +4,12 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use super::clause::alter;
 use super::drops::Dropped;
 use super::key_moves::{KeyMoves, key_moves, touched, uses_any};
+use super::pair::Pair;
 use super::statements::{add_key, create, rename_table};
-use super::table::{self, Delta, Pair};
+use super::table::{self, Delta};
 use super::table_plan::TablePlan;
 use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
@@ -157,7 +159,7 @@ fn drop_blocking_keys(
     for entry in tables {
         let name = &entry.desired().name;
         if let Some(moves) = moves.get_mut(name) {
-            plan.statements.extend(table::alter(name, std::mem::take(&mut moves.early)));
+            plan.statements.extend(alter(name, std::mem::take(&mut moves.early)));
         }
     }
 }
@@ -206,14 +208,14 @@ fn create_and_alter(
                 clauses.extend(ready.into_iter().map(|(key, change)| add_key(&key, change)));
 
                 plan.statements.extend(delta.before.iter().cloned());
-                plan.statements.extend(table::alter(name, clauses));
+                plan.statements.extend(alter(name, clauses));
                 plan.statements.extend(delta.after.iter().cloned());
                 for reason in &delta.kept {
                     plan.kept.push(Kept { table: name.clone(), reason: reason.clone() });
                 }
             }
         }
-        late_statements.extend(table::alter(name, late));
+        late_statements.extend(alter(name, late));
     }
     plan.statements.extend(late_statements);
 }

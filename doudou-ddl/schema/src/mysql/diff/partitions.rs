@@ -1,8 +1,7 @@
 //! Compares the partitions of a table.
 
 use super::counts;
-use super::counts::Rows;
-use super::table::Pair;
+use super::pair::{Pair, Rows};
 use crate::lexer::{self, Syntax};
 use crate::mysql::model::Table;
 use crate::mysql::normalise::partitioning_problems;

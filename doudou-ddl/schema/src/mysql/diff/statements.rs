@@ -2,8 +2,8 @@
 
 use sea_query::MysqlQueryBuilder;
 
+use super::clause::{Clause, Group, alter};
 use super::keys::describe;
-use super::table::{self, Clause, Group};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Server, Table};
 use crate::mysql::sql::{self, identifier};
@@ -16,7 +16,7 @@ pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
         let change = Change::new(object(key), Edit::Drop(describe(key)));
         drop_key(key).with(change)
     };
-    table::alter(&table.name, keys.map(drop).collect())
+    alter(&table.name, keys.map(drop).collect())
 }
 
 pub(super) fn drop_table(table: &Table) -> Statement {

@@ -1,6 +1,7 @@
 //! The two kinds of declared tables in a plan: new ones and existing ones.
 
-use super::table::{Delta, Pair};
+use super::pair::Pair;
+use super::table::Delta;
 use crate::mysql::model::Table;
 
 /// The planned work for one declared table.

@@ -3,8 +3,7 @@
 //! A kept constraint is added to the desired table. A constraint is still dropped with its column,
 //! or when a declared one replaces it.
 
-use super::columns::own_check;
-use super::table::Pair;
+use super::pair::{Pair, own_check};
 use crate::mysql::model::{Check, ForeignKey, Table, same_name};
 use crate::mysql::sql::identifier;
 use crate::plan::Kept;

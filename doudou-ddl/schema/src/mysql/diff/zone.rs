@@ -1,7 +1,14 @@
-//! Finds the expressions whose result depends on the session's time zone.
+//! The time zone of other sessions, and the expressions whose result depends on it.
 
 use crate::mysql::model::{Column, ColumnType, Table};
-use crate::mysql::sql::identifier;
+use crate::mysql::sql::{self, identifier};
+use crate::plan::Options;
+
+/// Returns the time zone of other programs' sessions, as SQL.
+pub(crate) fn sessions_zone(options: &Options) -> String {
+    let zone = options.time_zone.as_deref().or(options.declared_zone.as_deref());
+    zone.map_or("@@global.time_zone".to_owned(), sql::string)
+}
 
 /// Whether a column of `table` is generated, and may get another value in another time zone.
 pub(crate) fn is_local(table: &Table, column: &Column) -> bool {

@@ -5,7 +5,7 @@ use super::text::list;
 use super::{Family, SourceColumn, family};
 use crate::declared::Type;
 use crate::declared::reading::{self, UUID};
-use crate::mysql::diff::table::Pair;
+use crate::mysql::diff::pair::Pair;
 use crate::mysql::model::{Column, ColumnType};
 
 /// Whether the field can read the value with which the server replaces `NULL`.

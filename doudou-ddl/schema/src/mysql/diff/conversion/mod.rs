@@ -20,7 +20,8 @@ mod time;
 pub(super) use fields::reads_zero;
 pub(super) use fits::rejects_losses;
 
-use super::table::Pair;
+use super::labels;
+use super::pair::Pair;
 use crate::mysql::model::{Column, ColumnType, Server};
 use crate::mysql::sql::{identifier, string};
 use crate::plan::Cause;
@@ -178,7 +179,7 @@ impl Conversion {
 
 /// Returns the conversion of a column of `pair`.
 pub(super) fn convert(pair: &Pair<'_>, from: &Column, to: &Column) -> Conversion {
-    let name = &super::labels::renamed_value(pair, from, to);
+    let name = &labels::renamed_value(pair, from, to);
     let source = SourceColumn { name, column: from, family: family(&from.ty), server: pair.server };
     if effect(from, to, pair.server) == Effect::Replaces {
         // Every value is lost. The rows are invalid too if the field can't read their new value.

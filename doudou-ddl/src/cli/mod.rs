@@ -17,6 +17,7 @@ mod outcome;
 mod output;
 mod overview;
 mod pending;
+mod plan;
 mod plan_file;
 mod prefix;
 mod progress;
@@ -115,7 +116,7 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
         match command {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,
             Command::Sync(sync) => sync::sync(&session, sync).await,
-            Command::Plan(plan) => compare::show(&session, plan).await,
+            Command::Plan(arguments) => plan::run(&session, arguments).await,
             Command::Check(compare) => check::run(&session, compare).await,
             Command::Inspect(inspect) => inspect::inspect(&session, inspect).await,
             Command::LockStatus => inspect::lock_status(&session).await,

@@ -89,3 +89,23 @@ async fn a_description_has_the_spelling_of_the_structs() {
         assert_eq!((types(&fresh), fresh.checks.len()), (types(&structs[0]), 1), "{}", server.name);
     }
 }
+
+#[tokio::test]
+async fn a_description_omits_an_expression_that_an_inherited_column_lacks() {
+    let with_heir = |attribute: &str| {
+        tables(&format!(
+            r#"pub struct Base {{ a: i32, total: i32 }}
+            #[derive(Table)] #[dd(inherits(Base))] struct Heir {{ {attribute} total: i32 }}"#
+        ))
+    };
+    for server in servers() {
+        let database = server.database("inherited_expression").await;
+        let mut connection = connect(&database.url).await;
+        sync(&mut connection, &with_heir("")).await;
+        let stated = with_heir(r#"#[dd(generated = "a * 2")]"#);
+        let described = connection.describe(&stated, "").await.unwrap().tables;
+        let heir = described.iter().find(|table| table.name == "heir").unwrap();
+        let total = heir.columns.iter().find(|column| column.name == "total").unwrap();
+        assert_eq!(total.generated, None, "{}", server.name);
+    }
+}

@@ -49,14 +49,14 @@ fn list_if_array(column: &Column, element: Rust) -> Rust {
     if column.ty.is_array() { Rust::List(Box::new(element)) } else { element }
 }
 
-/// Whether both columns are generated alike, or neither is. A column that may be virtual is also
-/// right if it is stored.
+/// Whether both columns are generated alike. A column that may be virtual is also right if it is
+/// stored.
 fn is_generated_as_wanted(wanted: &Column, existing: &Column) -> bool {
     match (&wanted.generated, &existing.generated) {
         (Some(wanted), Some(existing)) => {
             wanted.expression == existing.expression && (existing.is_stored || !wanted.is_stored)
         }
-        (None, None) => true,
+        // Also if neither is: the field of an inherited column may state what `wanted` lacks.
         _ => false,
     }
 }

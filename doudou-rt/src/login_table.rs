@@ -1,7 +1,7 @@
 //! The table `doudou_logins`. It holds digests of tokens, never tokens.
 //!
-//! Rows are written by their ids, and one at a time except by quotas, so that no two statements
-//! can deadlock. Times are milliseconds since 1970 on the database's clock.
+//! Rows are written by their ids, and one at a time except by quotas, to avoid deadlocks. Times are
+//! milliseconds since 1970 on the database's clock.
 #![cfg_attr(not(feature = "logins"), allow(dead_code, reason = "quotas use only a part"))]
 
 use std::collections::HashMap;
@@ -324,6 +324,24 @@ impl Table {
                 result => return result,
             }
         }
+        Ok(())
+    }
+
+    /// Locks a row that has only a lifetime, and inserts a missing one as already expired.
+    ///
+    /// A transaction does this before it extends the row. On MySQL, an update of a missing row locks
+    /// its gap, and two transactions that then insert the row deadlock.
+    pub(crate) async fn insert_or_lock(&self, id: &str, kind: &str) -> db::Result<()> {
+        let Fragments { table, now } = self.fragments();
+        let store = Store::of(&self.0);
+        // The assignment changes nothing. It can't extend the row, because Citus rejects the
+        // current time there.
+        let sql = format!(
+            "INSERT INTO {table} {COLUMNS} VALUES (?, ?, '', '', '', '', {now}, {now}) {} detail = ''",
+            store.or_update()
+        );
+        self.0.internal().execute(&sql, (id, kind)).await?;
+        store.expire(TABLE);
         Ok(())
     }
 

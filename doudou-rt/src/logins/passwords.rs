@@ -90,6 +90,9 @@ impl PasswordSettings {
 /// - Changing the password resets the account's failure counts and known addresses.
 /// - Attempts whose passwords are already being hashed aren't stopped. A limit can therefore be
 ///   exceeded by at most one attempt per hashing thread.
+/// - On a database server, a method with `#[idempotency_key]` counts failures on one connection
+///   outside the pool. If the server doesn't grant that within two seconds, a failure counts only
+///   when its method ends. A limit can then be exceeded by one attempt per connection of the pool.
 ///
 /// Each failed login is logged at level info, with the IP address and a digest that identifies the
 /// account.

@@ -61,6 +61,8 @@ impl Client {
 #[derive(Clone)]
 pub(super) struct Throttle {
     table: Table,
+    /// Whether the outcome is recorded in the transaction of the request.
+    is_in_transaction: bool,
     ip: Option<IpAddr>,
     /// The failures for this account from this address.
     pair: Bucket,
@@ -94,6 +96,7 @@ impl Throttle {
         let network = client.group(48);
         Self {
             table,
+            is_in_transaction: false,
             ip: client.ip,
             network: Bucket {
                 id: digest(&["network", &network]),
@@ -159,9 +162,11 @@ impl Throttle {
         lasting: Option<&Lasting>,
     ) -> db::Result<()> {
         let pool = self.table.0.clone();
+        let is_in_transaction = lasting.is_some();
         let write = move |db| async move {
             let mut throttle = self;
             throttle.table = Table(db);
+            throttle.is_in_transaction = is_in_transaction;
             if is_right {
                 throttle.record_success(&allowed).await
             } else {
@@ -182,7 +187,7 @@ impl Throttle {
         tracing::info!(address, account = &self.account.id[..12], "a login has failed");
         let account_or_reserve = if allowed.uses_reserve { &self.reserve } else { &self.account };
         for bucket in [&self.pair, &self.address, &self.network, account_or_reserve] {
-            self.table.extend(&bucket.id, "failures", bucket.interval).await?;
+            self.extend(&bucket.id, "failures", bucket.interval).await?;
         }
         Ok(())
     }
@@ -194,7 +199,15 @@ impl Throttle {
         }
         let missing =
             KNOWN_ADDRESS_LIFETIME.saturating_sub(allowed.known_for).max(Duration::from_millis(1));
-        self.table.extend(&self.known, "known", missing).await
+        self.extend(&self.known, "known", missing).await
+    }
+
+    /// Adds to the lifetime of a row, and creates a missing one.
+    async fn extend(&self, id: &str, kind: &str, time: Duration) -> db::Result<()> {
+        if self.is_in_transaction {
+            self.table.insert_or_lock(id, kind).await?;
+        }
+        self.table.extend(id, kind, time).await
     }
 }
 

@@ -315,6 +315,12 @@ impl Store {
         }
     }
 
+    /// Returns the suffix that makes an `INSERT` lock and update an existing row with the same
+    /// `id`. The caller appends the assignments.
+    pub fn or_update(&self) -> &'static str {
+        self.dialect.or_update
+    }
+
     /// Returns SQL for the later of a column and the current time.
     pub fn not_before_now(&self, column: &str) -> String {
         self.or_now(column, ">", "greatest")

@@ -12,7 +12,9 @@ use doudou_rt::logins::{Passwords, Sessions};
 use doudou_rt::topics::Topic;
 use doudou_rt::{Result, jobs};
 use doudou_test_support::orm::{all_urls, connect};
+use doudou_test_support::{mysql_server, postgres_server};
 use futures_util::future::{join, join_all};
+use tokio::sync::Barrier;
 
 use super::idempotent::keyed;
 use super::{context, new_account, status};
@@ -93,8 +95,9 @@ async fn one_connection_serves_a_crowd_with_and_without_idempotency_keys() {
     }
 }
 
+/// On a stalled machine, the further connection would time out, and the failures would count late.
 #[tokio::test]
-async fn simultaneous_wrong_passwords_under_idempotency_keys_keep_to_the_limit() {
+async fn timed_simultaneous_wrong_passwords_under_idempotency_keys_keep_to_the_limit() {
     for pool_size in ["1", "3", "20"] {
         let (urls, _guard) = all_urls().await;
         for url in urls {
@@ -111,5 +114,54 @@ async fn simultaneous_wrong_passwords_under_idempotency_keys_keep_to_the_limit()
             assert!((5..=7).contains(&count(401)), "{url}, {pool_size}: {statuses:?}");
             assert_eq!(count(401) + count(429), 40, "{url}, {pool_size}: {statuses:?}");
         }
+    }
+}
+
+#[tokio::test]
+async fn simultaneous_first_failures_are_all_counted_without_a_further_connection() {
+    for server in mysql_server::servers() {
+        let database = server.database("first_failures").await;
+        let owner = Shop::open(&database.url, "1").await;
+        // Slow inserts make the transactions overlap.
+        let delay =
+            "CREATE TRIGGER slow BEFORE INSERT ON doudou_logins FOR EACH ROW DO SLEEP(0.05)";
+        database.run(delay).await.unwrap();
+        let grants = "GRANT ALL ON * TO {}; ALTER USER {} WITH MAX_USER_CONNECTIONS 4";
+        let account = database.account(grants).await;
+        fail_on_four_connections(&owner, &account.url).await;
+    }
+    for server in postgres_server::servers() {
+        let database = server.database("first_failures").await;
+        let owner = Shop::open(&database.url, "1").await;
+        let grants = "GRANT pg_read_all_data, pg_write_all_data TO {}; \
+                      ALTER ROLE {} CONNECTION LIMIT 4";
+        fail_on_four_connections(&owner, &database.account(grants).await).await;
+    }
+}
+
+/// Lets four requests record a failure at the same time, each in its own transaction, because the
+/// account of `limited_url` gets no fifth connection.
+async fn fail_on_four_connections(owner: &Shop, limited_url: &str) {
+    new_account(&owner.db, "ada", &owner.passwords.hash("correct-horse").await.unwrap()).await;
+    let db = &connect(limited_url, &[("DB_POOL_SIZE", "4"), ("DB_SYNC", "off")]).await;
+    let values = [("LOGIN_HASH_KIB", "8")];
+    let passwords = Passwords::from_values(db, account::PASSWORD_HASH, values).unwrap();
+    let call = context(Request::post("/"));
+
+    let all_four = Barrier::new(4);
+    let guesses = ["a", "b", "c", "d"].map(|key| {
+        keyed(db, key, async {
+            all_four.wait().await;
+            let result = passwords.verify(&call, account::NAME.eq("ada"), "wrong").await;
+            all_four.wait().await;
+            result
+        })
+    });
+    assert_eq!(join_all(guesses).await, [401; 4], "{limited_url}");
+
+    // The limit is five failures, so exactly one attempt is left.
+    for expected in [401, 429] {
+        let guess = owner.passwords.verify(&call, account::NAME.eq("ada"), "wrong").await;
+        assert_eq!(status(guess), expected, "{limited_url}");
     }
 }

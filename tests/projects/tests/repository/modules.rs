@@ -61,6 +61,13 @@ fn reexports<'s>(mut tokens: &[&'s str], is_root: bool) -> Vec<(&'s str, &'s str
             // A module for generated code may repeat the whole root.
             ["use", "crate", "::", "*", ..] => {}
             ["use", "crate" | "super", ..] if !is_root => {}
+            // Each path of such a group has its own origin.
+            ["use", "{", ..] => {
+                let group = &tokens[1..][..item_length(&tokens[1..])];
+                let is_plain = !["*", "as", "self"].iter().any(|token| group.contains(token));
+                assert!(is_plain, "name each re-export: {group:?}");
+                found.extend(paths(group).iter().map(|path| (path[path.len() - 1], path[0])));
+            }
             ["use", "crate" | "self" | "super", "::", path @ ..] | ["use", path @ ..] => {
                 let path = &path[..item_length(path)];
                 assert!(path[0] != "{" && !path.contains(&"*"), "name each re-export: {path:?}");
@@ -188,7 +195,8 @@ fn the_product_is_the_published_libraries_and_programs() {
 #[test]
 fn the_check_finds_each_kind_of_violation() {
     let count = |order, code: &str| {
-        let library = "mod a; mod b; pub use a::{x::{self, X}, Y as Z}; mod c { use crate::a::W; }";
+        let library = "mod a; mod b; pub use a::{x::{self, X}, Y as Z}; pub use {a::V, b::U}; \
+                       mod c { use crate::a::W; }";
         let low = format!("#[cfg(test)] mod tests; {code}");
         let sources = [("", library), ("a", ""), ("b", &low), ("b/tests", "use crate::a;")];
         violations(order, &[], &sources.map(|(path, code)| (path.into(), code.into())).into()).len()
@@ -199,6 +207,8 @@ fn the_check_finds_each_kind_of_violation() {
         ("use crate::*;", 1),
         ("use crate::x::X;", 1),
         ("use crate::c::W;", 1),
+        ("use crate::V;", 1),
+        ("use crate::U;", 0),
         ("fn f<'a>() { g('\"', '\\'', super::Z) }", 1),
         ("mod inner { use super::super::a; }", 1),
         ("#[cfg(test)] fn f() {} use crate::a;", 1),

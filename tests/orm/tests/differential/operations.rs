@@ -299,6 +299,12 @@ fn tolerance(pair: &Pair, size: BigDecimal) -> BigDecimal {
     if is_exact { 0.into() } else { size / 1_000_000 }
 }
 
+/// Whether a sum of this size overflows in the read that checks it, behind MySQL Router. Version
+/// 9.7.4 closes the connection if an error follows the columns of a prepared statement's result.
+fn overflows_behind_router(size: &BigDecimal) -> bool {
+    std::env::var_os("DOUDOU_ROUTER").is_some() && *size > i64::MAX
+}
+
 /// Adds to a column. Each database does it to all rows or none, and they stay readable.
 async fn increase(
     subjects: &[Subject],
@@ -325,6 +331,9 @@ async fn increase(
         );
         let undone = db.transaction(async |db| {
             let result = db.update_where(ID.gt(0), step.clone()).await;
+            if overflows_behind_router(&largest) && matches!(result, Err(Error::Connection(_))) {
+                return Err(Error::Aborted);
+            }
             assert!(
                 matches!(result, Ok(_) | Err(Error::Invalid { .. } | Error::Unsupported(_))),
                 "{case}: {result:?}"

@@ -61,7 +61,8 @@ impl Client {
 #[derive(Clone)]
 pub(super) struct Throttle {
     table: Table,
-    /// Whether the outcome is recorded in the transaction of the request.
+    /// Whether the outcome is a lasting write. That runs in the transaction of the request, or on
+    /// the pool if the request is aborted.
     is_in_transaction: bool,
     ip: Option<IpAddr>,
     /// The failures for this account from this address.

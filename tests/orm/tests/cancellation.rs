@@ -1,16 +1,22 @@
 //! A cancellation reaches its own statement and no other, whatever lies before the server.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use doudou_db::{Db, Options};
+use doudou_db::{Db, Error, Options};
+use doudou_schema::mysql::database::{Connection, Progress, apply, inspect};
 use doudou_test_support::selection::Server;
 use doudou_test_support::{counter, mysql_server, postgres_server};
 use futures_util::future::join_all;
+use sqlx::{Executor as _, Row as _};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::proxy::address;
+
+/// More than the second after which MySQL Router offers an idle session to other clients.
+const SHARING_DELAY: Duration = Duration::from_secs(2);
 
 /// A proxy's handling of MySQL's `KILL`.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -131,6 +137,71 @@ async fn a_sql_proxy_gets_no_id_to_kill_and_blocks_no_connection() {
         database
     }))
     .await;
+}
+
+/// This can fail only behind MySQL Router, which `tests/run --soak router` starts.
+#[tokio::test]
+async fn a_session_that_a_router_could_share_is_not_mistaken() {
+    for server in mysql_server::servers() {
+        let database = server.database("shared").await;
+        let connect = async || {
+            let mut options = Options::new(&database.url).unwrap();
+            options.pool_size = 1;
+            let db = Db::connect_with(options).await.unwrap();
+            // This logs in without a prepared statement, which would keep the session from others.
+            db.transaction(async |_| Ok::<_, Error>(())).await.unwrap();
+            db
+        };
+        let cancelling = connect().await;
+        tokio::time::sleep(SHARING_DELAY).await;
+        let bystander = connect().await;
+
+        tokio::select! {
+            end = bystander.execute("SELECT sleep(999) AS bystander", ()) => panic!("{end:?}"),
+            survives = survives_its_drop(&cancelling, &database.url, "shared", || {}) => {
+                assert!(!survives);
+            }
+        }
+        // The database is removed only after this pool has stopped its statement.
+        bystander.ping().await.unwrap();
+    }
+}
+
+/// Like the test above, for a migration that waits for its confirmation.
+#[tokio::test]
+async fn an_aborted_migration_cancels_only_its_own_statement() {
+    struct Aborted;
+    impl Progress for Aborted {
+        fn abort_flag(&self) -> Option<Arc<AtomicBool>> {
+            Some(Arc::new(true.into()))
+        }
+    }
+
+    for server in mysql_server::servers() {
+        let database = server.database("aborted").await;
+        database.run("CREATE TABLE note (id int PRIMARY KEY, rating int)").await.unwrap();
+        let target = database.url.parse().unwrap();
+        let mut migration = Connection::open(&target).await.unwrap();
+        let desired = inspect(&mut migration).await.unwrap().schema;
+        database.run("ALTER TABLE note DROP rating").await.unwrap();
+        tokio::time::sleep(SHARING_DELAY).await;
+
+        // Its transaction makes the migration wait for the table.
+        let (mut bystander, _) = Connection::open(&target).await.unwrap().into_driver();
+        bystander.execute("START TRANSACTION").await.unwrap();
+        let read = "SELECT CONNECTION_ID(), count(*) FROM note";
+        let session: u64 = bystander.fetch_one(read).await.unwrap().get(0);
+
+        let (options, applying) = Default::default();
+        let mut progress = Aborted;
+        let report = tokio::select! {
+            end = bystander.execute("SELECT sleep(999)") => panic!("{end:?}"),
+            report = apply(&mut migration, &desired, &options, &applying, &mut progress) => report,
+        };
+        let failed = report.unwrap().failed.unwrap();
+        assert!(failed.message.contains("interrupted"), "{}", failed.message);
+        database.run(&format!("KILL {session}")).await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -13,9 +13,9 @@ const NAMES: &str = "\
     'autocommit', 'binlog_format', 'character_set_client', 'character_set_connection', \
     'check_constraint_checks', 'completion_type', 'foreign_key_checks', \
     'innodb_snapshot_isolation', 'lc_messages', 'log_bin', 'max_allowed_packet', \
-    'max_sort_length', 'sql_auto_is_null', 'sql_big_selects', 'sql_mode', 'sql_safe_updates', \
-    'sql_select_limit', 'time_zone', 'transaction_isolation', 'tx_isolation', 'unique_checks', \
-    'version', 'version_comment'";
+    'max_sort_length', 'session_track_transaction_info', 'sql_auto_is_null', 'sql_big_selects', \
+    'sql_mode', 'sql_safe_updates', 'sql_select_limit', 'time_zone', 'transaction_isolation', \
+    'tx_isolation', 'unique_checks', 'version', 'version_comment'";
 
 /// The highest `sql_select_limit` that all servers accept.
 pub const NO_SELECT_LIMIT: u64 = i64::MAX.unsigned_abs();

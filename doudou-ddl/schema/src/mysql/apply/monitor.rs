@@ -87,36 +87,49 @@ impl Monitor {
     }
 }
 
-/// The query that tells the nodes behind a load balancer apart.
-const NODE: &str = "SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id)";
+/// A session, and the node behind a load balancer that has it.
+struct Location {
+    node: String,
+    session: u64,
+}
 
-fn node(answer: &Answer) -> Option<String> {
-    answer.sets.iter().flatten().next().map(|row| row.text(0))
+impl Location {
+    const QUERY: &str = "SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id), CONNECTION_ID()";
+
+    fn from_answer(answer: &Answer) -> Option<Self> {
+        let row = answer.sets.iter().flatten().next()?;
+        Some(Self { node: row.text(0), session: row.text(1).parse().ok()? })
+    }
 }
 
 /// Cancels the statements of one session.
 pub(super) struct Canceller {
     options: ConnectOptions,
-    session: u64,
-    node: Option<String>,
+    target: Option<Location>,
 }
 
 impl Canceller {
     /// Returns a canceller for the session of `connection`. Unless it `is_wanted`, this costs no
     /// query, and [`Self::cancel`] does nothing.
     pub(super) async fn new(connection: &mut Connection, is_wanted: bool) -> Self {
-        let node = if is_wanted { node(&connection.query(NODE.to_owned()).await) } else { None };
-        Self { options: connection.target.clone(), session: connection.session.id, node }
+        // The id from the login may be another client's by now. MySQL Router passes an idle session
+        // on until it holds a lock, as while the user reads the plan.
+        let target = if is_wanted {
+            Location::from_answer(&connection.query(Location::QUERY.to_owned()).await)
+        } else {
+            None
+        };
+        Self { options: connection.target.clone(), target }
     }
 
     /// Cancels the running statement. If that fails, `lock-status` still names it.
     pub(super) async fn cancel(&self) {
+        let Some(target) = &self.target else { return };
+        let Ok(mut batcher) = Batcher::open(&self.options, &mut Vec::new()).await else { return };
+        let own = Location::from_answer(&batcher.query(Location::QUERY.to_owned()).await);
         // On another node, the id is that of someone else's session.
-        if self.node.is_some()
-            && let Ok(mut batcher) = Batcher::open(&self.options, &mut Vec::new()).await
-            && node(&batcher.query(NODE.to_owned()).await) == self.node
-        {
-            batcher.query(format!("KILL QUERY {}", self.session)).await;
+        if own.is_some_and(|own| own.node == target.node) {
+            batcher.query(format!("KILL QUERY {}", target.session)).await;
         }
     }
 }

@@ -4,6 +4,7 @@ use sqlx::mysql::{MySqlDatabaseError, MySqlRow};
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::physical::MySqlPhysical;
+use super::session::Variables;
 use crate::driver::errors::warn_once;
 use crate::driver::remote::{Activity, Kill, SessionId, Sighting};
 
@@ -20,8 +21,13 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// Returns `None` if the process list doesn't show the session.
-    pub(super) async fn of(physical: &mut MySqlConnection) -> Option<Self> {
+    /// Returns `None` if the process list doesn't show the session, or if the session may pass to
+    /// another client.
+    pub(super) async fn of(physical: &mut MySqlConnection, variables: &Variables) -> Option<Self> {
+        if variables.may_be_shared && keep_session(physical).await.is_err() {
+            warn_of("a proxy may share the session, and the server refuses a prepared statement");
+            return None;
+        }
         // MariaDB has no `server_uuid`, and skips a comment with this version.
         let sql = "SELECT id, host, CONCAT_WS(' ', @@hostname, @@port, @@server_id /*!50700 , @@server_uuid */) \
                    FROM information_schema.processlist WHERE id = CONNECTION_ID()";
@@ -70,6 +76,14 @@ pub(super) async fn activity(physical: &mut MySqlConnection) -> sqlx::Result<Vec
         Ok(Activity { id: row.try_get_unchecked(0)?, is_blocked: row.try_get_unchecked(1)? })
     };
     physical.fetch_all(sql).await?.iter().map(read).collect()
+}
+
+/// Makes MySQL Router leave the session with this connection until it closes. Any prepared
+/// statement does that, also after it is closed. Without one, an idle session passes to the next
+/// client with the same id and host.
+async fn keep_session(physical: &mut MySqlConnection) -> sqlx::Result<()> {
+    sqlx::query("SELECT 1").persistent(false).execute(physical).await?;
+    Ok(())
 }
 
 /// Whether a proxy would take the id in a `KILL` for that of one of its own sessions.

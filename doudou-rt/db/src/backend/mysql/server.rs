@@ -75,7 +75,7 @@ impl remote::Server for Server {
         tenure.is_read_only = node.is_read_only;
 
         let complete = async {
-            let identity = Identity::of(&mut inner).await;
+            let identity = Identity::of(&mut inner, &variables).await;
             if self.remote.is_replica {
                 // The server's `read_only` may be off, and doesn't restrict an administrator.
                 inner.execute("SET SESSION TRANSACTION READ ONLY").await?;

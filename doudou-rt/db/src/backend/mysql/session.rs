@@ -53,6 +53,9 @@ pub(super) struct Variables {
     pub(super) checks_snapshot: bool,
     /// Whether the server has refused `SHOW REPLICA STATUS` in this session.
     pub(super) hides_replication: bool,
+    /// Whether a proxy may give the idle session to another client. For that, MySQL Router makes
+    /// the server report the characteristics of each transaction.
+    pub(super) may_be_shared: bool,
 }
 
 impl From<SessionVariables> for Variables {
@@ -62,6 +65,7 @@ impl From<SessionVariables> for Variables {
             is_serializable: variables.isolation() == Some("SERIALIZABLE"),
             checks_snapshot: variables.is_on("innodb_snapshot_isolation"),
             hides_replication: false,
+            may_be_shared: variables.text("session_track_transaction_info") == "CHARACTERISTICS",
             node: variables.node,
         }
     }

@@ -97,7 +97,12 @@ impl Proxy {
 
 /// Starts an endless statement, and drops it once `direct` shows it. Returns whether it is still
 /// running when the pool has its connection back.
-async fn survives_its_drop(db: &Db, direct: &str, mark: &str, before_drop: impl Fn()) -> bool {
+pub(crate) async fn survives_its_drop(
+    db: &Db,
+    direct: &str,
+    mark: &str,
+    before_drop: impl Fn(),
+) -> bool {
     let (sql, sessions) = if direct.starts_with("mysql") {
         (format!("SELECT sleep(999) AS {mark}"), "information_schema.processlist WHERE info")
     } else {
@@ -108,7 +113,8 @@ async fn survives_its_drop(db: &Db, direct: &str, mark: &str, before_drop: impl 
     };
     let state = if direct.starts_with("mysql") { "AND state = 'User sleep'" } else { "" };
     let count = format!("SELECT count(*) FROM {sessions} = ? {state}");
-    let direct = Db::connect(direct).await.unwrap();
+    // This handle sends arguments also to a server that has no prepared statement left.
+    let direct = Db::connect(direct).await.unwrap().internal();
     let is_running = async || direct.query::<i64>(&count, (&*sql,)).await.unwrap() != [0];
     tokio::select! {
         end = db.execute(&sql, ()) => panic!("{end:?}"),
@@ -148,7 +154,7 @@ async fn a_session_that_a_router_could_share_is_not_mistaken() {
             let mut options = Options::new(&database.url).unwrap();
             options.pool_size = 1;
             let db = Db::connect_with(options).await.unwrap();
-            // This logs in without a prepared statement, which would keep the session from others.
+            // This logs in without a prepared statement, after which the router shares no session.
             db.transaction(async |_| Ok::<_, Error>(())).await.unwrap();
             db
         };
@@ -167,7 +173,7 @@ async fn a_session_that_a_router_could_share_is_not_mistaken() {
     }
 }
 
-/// Like the test above, for a migration that waits for its confirmation.
+/// Like the test above, for a migration whose connection has been idle.
 #[tokio::test]
 async fn an_aborted_migration_cancels_only_its_own_statement() {
     struct Aborted;

@@ -11,9 +11,12 @@ use doudou_test_tables::dao::{self, sample};
 use doudou_test_tables::domain::{Sample, Team};
 
 use crate::batches::{Teams, read_many, until_shared};
+use crate::cancellation::survives_its_drop;
 use crate::start;
 
-const FULL: &[&str] = &["--max-prepared-stmt-count=0"];
+/// With the second option, each session looks like one that MySQL Router may share.
+const FULL: &[&str] =
+    &["--max-prepared-stmt-count=0", "--session-track-transaction-info=CHARACTERISTICS"];
 
 #[tokio::test]
 async fn a_full_mysql_still_serves() {
@@ -36,6 +39,7 @@ async fn check(server: &'static TestServer) {
     let teams = Teams::on(server).await;
     until_shared(&teams.counter, async || read_many(&teams.db).await).await;
 
+    assert!(!survives_its_drop(&db, &database.url, "unprepared", || {}).await);
     floats_keep_their_digits(&db).await;
     tokens_are_issued_and_redeemed(&teams.db).await;
     decimals_are_exact(&db).await;

@@ -112,8 +112,8 @@ impl Canceller {
     /// Returns a canceller for the session of `connection`. Unless it `is_wanted`, this costs no
     /// query, and [`Self::cancel`] does nothing.
     pub(super) async fn new(connection: &mut Connection, is_wanted: bool) -> Self {
-        // The id from the login may be another client's by now. MySQL Router passes an idle session
-        // on until it holds a lock, as while the user reads the plan.
+        // The id from the login may be another client's by now: MySQL Router passes an idle session
+        // on until it has a lock or a temporary table.
         let target = if is_wanted {
             Location::from_answer(&connection.query(Location::QUERY.to_owned()).await)
         } else {

@@ -21,13 +21,14 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// Returns `None` if the process list doesn't show the session, or if the session may pass to
-    /// another client.
+    /// Returns `None` if the process list doesn't show the session.
     pub(super) async fn of(physical: &mut MySqlConnection, variables: &Variables) -> Option<Self> {
-        if variables.may_be_shared && keep_session(physical).await.is_err() {
-            warn_of("a proxy may share the session, and the server refuses a prepared statement");
-            return None;
+        if variables.may_be_shared {
+            // MySQL Router passes an idle session to another client, with the same id and host,
+            // unless it has a user variable. Only other proxies refuse the statement.
+            let _ = physical.execute("SET @doudou_session = NULL").await;
         }
+
         // MariaDB has no `server_uuid`, and skips a comment with this version.
         let sql = "SELECT id, host, CONCAT_WS(' ', @@hostname, @@port, @@server_id /*!50700 , @@server_uuid */) \
                    FROM information_schema.processlist WHERE id = CONNECTION_ID()";
@@ -50,7 +51,7 @@ impl Identity {
     ) -> sqlx::Result<Sighting> {
         let Self { id, host, server } = self;
         if is_proxied(through).await? {
-            warn_of("a proxy gives the sessions ids of its own");
+            warn_of("a proxy refuses `KILL`, or gives the sessions ids of its own");
             return Ok(Sighting::Absent);
         }
         if through.identity.as_ref().is_none_or(|own| own.server != *server) {
@@ -78,15 +79,7 @@ pub(super) async fn activity(physical: &mut MySqlConnection) -> sqlx::Result<Vec
     physical.fetch_all(sql).await?.iter().map(read).collect()
 }
 
-/// Makes MySQL Router leave the session with this connection until it closes. Any prepared
-/// statement does that, also after it is closed. Without one, an idle session passes to the next
-/// client with the same id and host.
-async fn keep_session(physical: &mut MySqlConnection) -> sqlx::Result<()> {
-    sqlx::query("SELECT 1").persistent(false).execute(physical).await?;
-    Ok(())
-}
-
-/// Whether a proxy would take the id in a `KILL` for that of one of its own sessions.
+/// Whether a proxy refuses a `KILL`, or would take its id for that of one of its own sessions.
 async fn is_proxied(physical: &mut MySqlPhysical) -> sqlx::Result<bool> {
     // ProxySQL answers exactly this text with its own name.
     let row = physical.inner.fetch_all("select @@version_comment limit 1").await?.pop();

@@ -77,7 +77,10 @@ async fn a_login_is_short_and_only_the_first_has_probes() {
         let probes = first.iter().rposition(|sql| *sql == first[1]).unwrap();
         assert_eq!(probes, 7, "{first:#?}");
         assert!(!first.concat().contains("character_sets"), "{first:#?}");
-        assert_eq!(later.iter().position(|sql| sql == "DO 'done'"), Some(3), "{later:#?}");
+        // Behind MySQL Router, one more statement keeps the session from other clients.
+        let is_shared = !server.mariadb && std::env::var_os("DOUDOU_ROUTER").is_some();
+        let length = if is_shared { 4 } else { 3 };
+        assert_eq!(later.iter().position(|sql| sql == "DO 'done'"), Some(length), "{later:#?}");
         assert!(
             later[1].contains("NAMES utf8mb4, time_zone = '+00:00', sql_mode = '"),
             "{later:#?}"

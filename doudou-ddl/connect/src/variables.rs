@@ -82,8 +82,7 @@ pub struct Chosen {
     pub origin: String,
     /// Warnings about the URL and the account.
     pub warnings: Vec<String>,
-    /// A sign that another database is meant, with both sources. Nothing destructive may run then,
-    /// and with the edition nothing at all.
+    /// A sign that another database is meant, with both sources. Nothing may run then.
     pub conflict: Option<String>,
     /// A `DB_PORT` that contradicts a file's URL. Kubernetes sets it for any service named `db`, so
     /// only a command refuses to go on.

@@ -37,7 +37,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_PASSWD     its password
   DB_SCHEMA     the database
   DB_CHARSET    utf8mb4, utf8mb3 or utf8; connections always use utf8mb4
-  DB_PREFIX     the prefix of the tables; without the edition, it needs `--pre`
+  DB_PREFIX     the prefix of the tables
   DB_TIME_ZONE  the time zone of the stored times, also with `--url`
   DB_TIME_ZONE_CONFIRMED  the same zone, to end the warnings about it
   DB_DIRECT_URL  the same database without its proxy; not with `--url`
@@ -94,7 +94,7 @@ pub(crate) struct Common {
     /// Table name prefix; without a value, DB_PREFIX is used.
     ///
     /// The prefix is prepended to every struct's table name. Tables without it are never changed.
-    /// With the edition, DB_PREFIX applies without this flag too, and `--pre=` means no prefix.
+    /// DB_PREFIX applies without this flag too, and `--pre=` means no prefix.
     /// Write `--pre=sync` for a prefix that is also a command name.
     #[arg(long, global = true, value_name = "PREFIX", num_args = 0..=1)]
     pub(crate) pre: Option<Option<String>>,
@@ -400,8 +400,8 @@ pub(crate) struct Plan {
     /// estimates, and that triggers and views are checked only when the plan is applied.
     ///
     /// `sql` writes what `sync --allow-drop --allow-data-loss` would do. The script sets a lock
-    /// timeout, and writes no history. In a database with another name it stops, or only warns
-    /// without the edition; SQLite has no such name.
+    /// timeout, and writes no history. In a database with another name it stops; SQLite has no
+    /// such name.
     ///
     /// If `sync` would refuse the plan even with both flags, the script has only comments,
     /// beginning with the reasons, and the exit code is 1. If the plan needs a backfill, a trigger

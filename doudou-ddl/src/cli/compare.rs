@@ -8,12 +8,12 @@ use std::time::Duration;
 use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
 use doudou_connect::{Replicas, Target};
 use doudou_ddl::Parsed;
-use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
+use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
 use doudou_schema::naming::Naming;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
-use doudou_schema::plan::{Allow, Error, Options, Wrapper};
+use doudou_schema::plan::{Error, Options, Wrapper};
 use doudou_schema::release::{
     Finding, Identity, ON_STANDARD_ERROR, Pass, Release, Role, Settings, Verdict, Version,
     protection, records,
@@ -23,8 +23,8 @@ use super::arguments::{self, Compare, Online};
 use super::compared::Compared;
 use super::outcome::{Failure, Outcome, refused};
 use super::overview::Reader;
-use super::plan_file::{Binding, Content, PlanFile};
-use super::session::{CONFLICT_REFUSAL, Session};
+use super::plan_file::{Content, PlanFile};
+use super::session::Session;
 use super::{domain, dropped_tables, output, overview, pending, selection, text};
 
 /// The name under which the records know the structs of the command.
@@ -73,25 +73,6 @@ impl Compared<'_> {
             text += &output::tame(&format!("create the table {name} for {feature}\n\n"));
         }
         text
-    }
-
-    /// Returns the reasons for which `sync` refuses the plan with these permissions.
-    pub(crate) fn refusals(
-        &self,
-        session: &Session<'_>,
-        allowed: &[Allow],
-    ) -> Result<Vec<String>, Failure> {
-        let mut refusals = pending::refusals(&self.pass, allowed);
-        if !refusals.is_empty() {
-            refusals.extend(
-                self.release.widening_advice(&self.pass.survey, session.database()?.kind()),
-            );
-        }
-        let drops_or_renames = self.pass.drops_or_renames() || self.forecast.drops_or_renames();
-        if drops_or_renames && session.has_conflict()? {
-            refusals.push(CONFLICT_REFUSAL.to_owned());
-        }
-        Ok(refusals)
     }
 
     /// Counts the tables to create and to change, and all objects to drop.
@@ -268,7 +249,6 @@ impl<'a> Inputs<'a> {
         let version = Version::new("", COMMAND_VERSION, self.target.kind(), tables, Duration::ZERO);
 
         let settings = Settings {
-            has_edition: has_edition(&self.folder),
             is_review: matches!(self.purpose, Purpose::Document | Purpose::Review),
             numbered_enums: self.declared.numbered_enums().into_iter().collect(),
             ignores_versions: self.compare.ignore_versions,
@@ -307,8 +287,7 @@ async fn compare_tables<'a>(
     let allowed = purpose.sync().map_or_default(arguments::Sync::allowed);
     let planned = if let Purpose::Sync(sync, Some(file)) = purpose {
         let identity = Identity::read(connection).await?;
-        let binding = required_binding(connection, &release, sync).await?;
-        match file.plan_for(&target.place(), &identity, binding) {
+        match file.plan_for(&target.place(), &identity, sync.any_database) {
             Ok(plan) => Box::pin(release.follow(connection, &plan, &allowed)).await,
             Err(reason) => return Ok(Break(refused(&[output::tame(&reason)]))),
         }
@@ -324,10 +303,6 @@ async fn compare_tables<'a>(
         }
         Err(error) => return Err(failure(&error, &naming, &inputs.declared.places)),
     };
-    // A sync and a script give this advice with their refusal.
-    if release.settings().is_review && pass.is_refused() {
-        output::warn(release.widening_advice(&pass.survey, target.kind()));
-    }
 
     let forecast = release.forecast(connection, &pass).await?;
     pass.plan.kept.retain(|kept| forecast.keeps(&naming, kept));
@@ -360,21 +335,6 @@ async fn compare_tables<'a>(
         is_protected,
         warnings,
     }))
-}
-
-/// Returns how closely the database must match the one that a plan was saved for.
-async fn required_binding(
-    connection: &mut Connection,
-    release: &Release,
-    sync: &arguments::Sync,
-) -> Result<Binding, Failure> {
-    if sync.any_database {
-        Ok(Binding::None)
-    } else if release.settings().has_edition || protection::is_on(connection).await? {
-        Ok(Binding::Server)
-    } else {
-        Ok(Binding::ServerOrAddress)
-    }
 }
 
 /// Takes the connection's warnings, and adds the findings that belong on standard error. `pass` is

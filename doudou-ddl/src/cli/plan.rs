@@ -13,7 +13,7 @@ use super::outcome::{Failure, Outcome, refused};
 use super::overview::Reader;
 use super::plan_file::{self, Content};
 use super::session::Session;
-use super::{document, markdown, output, overview, script};
+use super::{document, markdown, output, overview, pending, script};
 
 /// Runs the `plan` command.
 pub(crate) async fn run(
@@ -54,7 +54,7 @@ async fn write_plan(
             None => format!("{}{}\n", compared.text(Reader::Terminal), compared.summary()),
         },
         PlanFormat::Sql => {
-            refusals = compared.script_refusals(session).await?;
+            refusals = compared.script_refusals().await;
             if arguments.out.is_some() && !compared.pass.survey.has_only_statements() {
                 output::warn([
                     "no script can make these changes, so it has only comments; use a saved plan"
@@ -104,7 +104,7 @@ async fn saved_plan(
 ) -> Result<String, Failure> {
     let text = format!("{}{}\n", compared.text(Reader::File), compared.summary());
     let text = anstream::adapter::strip_str(&text).to_string();
-    output::warn(compared.refusals(session, Allow::ALL)?);
+    output::warn(pending::refusals(&compared.pass, Allow::ALL));
 
     let content = Content {
         database: session.database()?.place(),
@@ -131,13 +131,13 @@ fn json_failure(error: &serde_json::Error) -> Failure {
 impl Compared<'_> {
     /// Formats the plan for the database's own client.
     fn script(&self) -> String {
-        let Self { connection, release, pass, .. } = self;
+        let Self { connection, pass, .. } = self;
         let plan = &pass.plan;
         let mut statements = connection.script(plan, &|statement, sql| {
             script::statement(statement, sql, connection.cost(statement))
         });
         if !plan.is_empty() {
-            statements.insert_str(0, &connection.expect_database(release.settings().has_edition));
+            statements.insert_str(0, &connection.expect_database());
         }
         let body = script::body(
             pass,
@@ -151,8 +151,8 @@ impl Compared<'_> {
     }
 
     /// Returns the reasons for which `sync` wouldn't run the plan, whatever its flags.
-    async fn script_refusals(&mut self, session: &Session<'_>) -> Result<Vec<String>, Failure> {
-        let mut refusals = self.refusals(session, Allow::ALL)?;
+    async fn script_refusals(&mut self) -> Vec<String> {
+        let mut refusals = pending::refusals(&self.pass, Allow::ALL);
         let Pass { plan, survey, .. } = &self.pass;
         if refusals.is_empty() && survey.has_only_statements() && !plan.is_empty() {
             if let Err(error) = self.connection.vet(plan, self.release.tables()).await {
@@ -163,6 +163,6 @@ impl Compared<'_> {
                 output::warn(script::losses(plan));
             }
         }
-        Ok(refusals)
+        refusals
     }
 }

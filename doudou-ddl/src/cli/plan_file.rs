@@ -57,15 +57,6 @@ fn tidy(text: &str) -> String {
     lines.map(str::trim_end).collect::<Vec<_>>().join("\n")
 }
 
-/// The part of a database that must be the one that a plan was saved for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Binding {
-    Server,
-    /// Another server at the same address, as after a failover, only gets a warning.
-    ServerOrAddress,
-    None,
-}
-
 /// A saved plan that has been read.
 #[derive(Debug)]
 pub(crate) struct PlanFile {
@@ -112,31 +103,26 @@ impl PlanFile {
     /// Returns the plan with its progress on the database at `place`.
     ///
     /// # Errors
-    /// The reason why it was saved for another database.
+    /// The reason why it was saved for another database, unless the caller `allows_any_database`.
     pub(crate) fn plan_for(
         &self,
         place: &str,
         identity: &Identity,
-        binding: Binding,
+        allows_any_database: bool,
     ) -> Result<SavedPlan, String> {
         let Content { database, plan, .. } = &self.content;
         let is_same_address = database == place;
         if !self.content.identity.is(identity, is_same_address) {
-            let now = if is_same_address {
-                "that address leads to another server now".to_owned()
-            } else {
-                format!("the database is {place}")
-            };
-            let problem = format!("the plan was saved for {database}, but {now}");
-            match binding {
-                Binding::None => {}
-                Binding::ServerOrAddress if is_same_address => output::warn([problem]),
-                _ => {
-                    return Err(format!(
-                        "{problem}; if you mean to apply it here, as after a rehearsal or a \
-                         failover, pass --any-database"
-                    ));
-                }
+            if !allows_any_database {
+                let now = if is_same_address {
+                    "that address leads to another server now".to_owned()
+                } else {
+                    format!("the database is {place}")
+                };
+                return Err(format!(
+                    "the plan was saved for {database}, but {now}; if you mean to apply it here, as \
+                     after a rehearsal or a failover, pass --any-database"
+                ));
             }
             let hash = identity.key(place);
             self.other_progress

@@ -1,9 +1,8 @@
 //! Decides whether `DB_PREFIX` applies without `--pre`.
 //!
-//! With the edition it does, as in the service. Tables without the prefix are then a mistake, unless
+//! It does, as in the service. Tables without the prefix are then a mistake, unless
 //! they are the only ones, or the command may be meant for another program's structs or database.
 
-use doudou_ddl::parse::has_edition;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 
@@ -11,12 +10,10 @@ use super::domain;
 use super::session::Session;
 
 /// Returns the reason why `prefix` doesn't apply, or `None` if it does. The reason continues the
-/// words "it applies only with `--pre`", and is empty without the edition.
+/// words "it applies only with `--pre`".
 pub(crate) async fn exception(session: &Session<'_>, prefix: &str) -> Option<&'static str> {
     let common = session.common;
-    if !has_edition(&domain::target(common.domain.as_deref())) {
-        Some("")
-    } else if common.domain.is_some() || common.url.is_some() {
+    if common.domain.is_some() || common.url.is_some() {
         Some(" if you pass `--domain` or `--url`")
     } else if has_only_bare_tables(session, prefix).await == Some(true) {
         Some(", because only tables without it exist")

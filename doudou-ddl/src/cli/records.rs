@@ -12,7 +12,7 @@ use doudou_schema::release::{Version, protection, records};
 
 use super::compare::COMMAND_VERSION;
 use super::outcome::{Failure, Outcome};
-use super::session::{CONFLICT_REFUSAL, Session};
+use super::session::Session;
 use super::{domain, output, prefix, settings};
 
 /// Connects, does the work, and prints its lines.
@@ -91,9 +91,6 @@ pub(crate) async fn forget(
     name: &str,
     only_zone: bool,
 ) -> Result<Outcome, Failure> {
-    if session.has_conflict()? {
-        return Err(Failure::new(CONFLICT_REFUSAL));
-    }
     run(session, async |connection| {
         let labels = if only_zone {
             records::forget_zone(connection, name).await?
@@ -106,7 +103,7 @@ pub(crate) async fn forget(
 }
 
 pub(crate) async fn protect(session: &Session<'_>) -> Result<Outcome, Failure> {
-    let database = certain_database(session)?;
+    let database = session.database()?.place();
     let kind = session.database()?.kind();
     // Without structs, each index and constraint counts as unmanaged until a sync declares it.
     let structs = |prefix| domain::tables_if_valid(session, prefix).unwrap_or_default();
@@ -171,7 +168,7 @@ fn unknown_prefix(
 }
 
 pub(crate) async fn unprotect(session: &Session<'_>, yes: bool) -> Result<Outcome, Failure> {
-    let database = certain_database(session)?;
+    let database = session.database()?.place();
     let question = output::tame(&format!("lift the protection of {database}?"));
     if !yes && output::can_ask() && !output::confirm(&question)? {
         output::tell("nothing was changed");
@@ -183,12 +180,4 @@ pub(crate) async fn unprotect(session: &Session<'_>, yes: bool) -> Result<Outcom
         Ok(vec![format!("{database} {state}")])
     })
     .await
-}
-
-/// Names the database, unless the settings disagree about it.
-fn certain_database(session: &Session<'_>) -> Result<String, Failure> {
-    if session.has_conflict()? {
-        return Err(Failure::new(CONFLICT_REFUSAL));
-    }
-    Ok(session.database()?.place())
 }

@@ -18,16 +18,13 @@ use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
-use super::session::{CONFLICT_REFUSAL, Session};
+use super::session::Session;
 use super::{domain, edits, output, selection, text};
 
 /// Edits or creates the structs, so that they match the tables.
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
     let parsed = if folder.exists() { domain::read(&folder, session)? } else { Parsed::default() };
-    if arguments.overwrite && !arguments.dry_run && session.has_conflict()? {
-        return Err(Failure::new(CONFLICT_REFUSAL));
-    }
     let command = Reverse { session, arguments, folder, parsed };
 
     let read = async |connection: &mut Connection| Box::pin(command.read_tables(connection)).await;

@@ -4,7 +4,6 @@ use std::cell::OnceCell;
 
 use doudou_connect::Target;
 use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
-use doudou_ddl::parse::has_edition;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::release::records::zones::{self, Caller};
 
@@ -13,10 +12,6 @@ use super::outcome::Failure;
 use super::output::{DIM, tame, tell, warn};
 use super::settings::{self, Database, Variables};
 use super::{domain, prefix};
-
-/// The refusal of a destructive command while the settings [conflict](Session::has_conflict).
-pub(crate) const CONFLICT_REFUSAL: &str =
-    "nothing is dropped, renamed or overwritten while the settings disagree about the database";
 
 /// The global options, table prefix and variables of a run.
 #[derive(Debug)]
@@ -104,18 +99,12 @@ impl<'a> Session<'a> {
         Ok(&self.chosen()?.target)
     }
 
-    /// Chooses the database on the first call. With the edition, conflicting settings are an error.
+    /// Chooses the database on the first call.
     fn chosen(&self) -> Result<&Database, Failure> {
         if let Some(database) = self.database.get() {
             return Ok(database);
         }
         let database = settings::database(self.common, &self.variables)?;
-        if let Some(conflict) = database.conflict.clone() {
-            if has_edition(&domain::target(self.common.domain.as_deref())) {
-                return Err(Failure::new(conflict));
-            }
-            warn([conflict]);
-        }
         self.detail(&format!("connecting to {}, from {}", database.target, database.origin));
         Ok(self.database.get_or_init(|| database))
     }
@@ -125,11 +114,6 @@ impl<'a> Session<'a> {
         let Database { target, origin, .. } = self.chosen()?;
         self.note(&format!("the database is {target}, from {origin}"));
         Ok(())
-    }
-
-    /// Whether the settings disagree, so that another database may be meant.
-    pub(crate) fn has_conflict(&self) -> Result<bool, Failure> {
-        Ok(self.chosen()?.conflict.is_some())
     }
 
     /// Connects, past the proxy if there is a direct URL.
@@ -167,8 +151,7 @@ impl<'a> Session<'a> {
     /// Warns if the server, the rows or the records contradict the time zone.
     async fn check_zone(&self, connection: &mut Connection) -> Result<(), Failure> {
         warn(connection.zone_mismatch().await);
-        let has_edition = has_edition(&domain::target(self.common.domain.as_deref()));
-        let caller = Caller { service: "", prefix: &self.prefix, tables: &[], has_edition };
+        let caller = Caller { service: "", prefix: &self.prefix, tables: &[] };
         // A command such as `inspect` needs no right to read the records.
         if let Ok(comparison) = zones::compare(connection, self.database()?, caller).await {
             warn(comparison.warnings);

@@ -111,11 +111,10 @@ pub(crate) struct Database {
     pub(crate) direct: Option<Target>,
     /// The flag, or the variable and its file.
     pub(crate) origin: String,
-    /// A sign that another database or prefix is meant.
-    pub(crate) conflict: Option<String>,
 }
 
-/// Chooses the database: that of `--url`, or else the service's.
+/// Chooses the database: that of `--url`, or else the service's. Fails on a sign that another
+/// database or prefix is meant.
 pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Database, Failure> {
     let mut database = match &common.url {
         Some(url) => database_of_url(url, variables)?,
@@ -134,8 +133,8 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
     }
 
     let has_pre_without_value = common.pre == Some(None);
-    if database.conflict.is_none() && has_pre_without_value {
-        database.conflict = variables.other_prefix();
+    if has_pre_without_value && let Some(conflict) = variables.other_prefix() {
+        return Err(failed(conflict));
     }
     Ok(database)
 }
@@ -149,33 +148,31 @@ fn database_of_url(url: &str, variables: &Variables) -> Result<Database, Failure
     output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
     output::warn(target.read_zone_of(&lookup, profile).map_err(failed)?);
 
-    let mut conflict = None;
     if let Some(contradiction) = target.contradiction(&lookup, profile) {
         let message = format!("{contradiction}, but --url selects {}", target.place());
         // With `--env NAME`, two flags contradict each other. A profile that was selected in
-        // another way has always given way to `--url`.
+        // another way gives way to `--url`.
         if profile.selection == Selection::Name {
-            conflict = Some(message);
-        } else {
-            output::warn([message]);
+            return Err(failed(message));
         }
+        output::warn([message]);
     }
 
     // `DB_DIRECT_URL` belongs to the service's database, and `--url` may name another one.
-    Ok(Database { target, direct: None, origin: "--url".to_owned(), conflict })
+    Ok(Database { target, direct: None, origin: "--url".to_owned() })
 }
 
 /// Returns the database that the service's variables name.
 fn database_of_service(variables: &Variables) -> Result<Database, Failure> {
     let lookup = |name: &str| variables.get(name);
     let chosen = Target::choose(&lookup, &variables.files.profile).map_err(failed)?;
-    if let Some(conflict) = chosen.other_port {
+    if let Some(conflict) = chosen.other_port.or(chosen.conflict) {
         return Err(failed(conflict));
     }
     output::warn(chosen.warnings);
 
     let direct = variables.setting(&DIRECT_URL).map_err(failed)?;
-    Ok(Database { target: chosen.target, direct, origin: chosen.origin, conflict: chosen.conflict })
+    Ok(Database { target: chosen.target, direct, origin: chosen.origin })
 }
 
 #[cfg(test)]

@@ -104,7 +104,7 @@ async fn review_and_run(
         Decision::Stop(outcome) => outcome,
         Decision::Run { confirmed } => {
             let run = Run {
-                options: apply_options(session, arguments, confirmed)?,
+                options: apply_options(arguments, confirmed),
                 takes_lock: !arguments.no_advisory_lock,
                 quiet: session.common.quiet,
                 declared,
@@ -147,7 +147,7 @@ fn review(
     }
 
     let needs_saved_plan = compared.is_protected && arguments.plan.is_none();
-    let refusals = all_refusals(session, compared)?;
+    let refusals = all_refusals(compared);
     let lists_refusals = !refusals.is_empty() && !needs_saved_plan;
     let reader = if lists_refusals { Reader::Refused } else { Reader::Terminal };
     let plan_text = format!("{}{}\n", compared.text(reader), compared.summary());
@@ -179,16 +179,16 @@ fn review(
 }
 
 /// Returns the refusals of the plan, and then those of the changes that follow it.
-fn all_refusals(session: &Session<'_>, compared: &Compared<'_>) -> Result<Vec<String>, Failure> {
+fn all_refusals(compared: &Compared<'_>) -> Vec<String> {
     let allowed = &compared.pass.allow;
-    let mut refusals = compared.refusals(session, allowed)?;
+    let mut refusals = pending::refusals(&compared.pass, allowed);
     for (table, change) in &compared.forecast.losses {
         if change.is_refused(allowed) {
             let change = RefusedChange { table: table.clone(), change: change.render() };
             refusals.push(text::refusal(&change));
         }
     }
-    Ok(refusals)
+    refusals
 }
 
 /// Suggests the flag that allows only the plan's drops, if one of them is refused.
@@ -255,20 +255,14 @@ struct Run {
     printed_warnings: Vec<String>,
 }
 
-fn apply_options(
-    session: &Session<'_>,
-    arguments: &Sync,
-    confirmed: Option<Plan>,
-) -> Result<ApplyOptions, Failure> {
-    // Nothing destructive may run while the settings disagree about the database.
-    let allow = if session.has_conflict()? { Vec::new() } else { arguments.allowed() };
-    Ok(ApplyOptions {
-        allow,
+fn apply_options(arguments: &Sync, confirmed: Option<Plan>) -> ApplyOptions {
+    ApplyOptions {
+        allow: arguments.allowed(),
         confirmed,
         algorithm: arguments.algorithm,
         lock: arguments.lock,
         wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
-    })
+    }
 }
 
 /// Applies the pass, and then creates doudou's own tables. For a saved plan, also updates the

@@ -26,6 +26,9 @@ const DEPT: &str = "
     pub struct Dept { #[dd(pk, auto)] pub id: u64 }
 ";
 
+/// The manifest of a [`Project`]. The projects of `edits` have the default, wide columns.
+const NARROW: &str = "[package.metadata.doudou]\nwide-columns = false\n";
+
 /// A project directory and its database.
 pub(crate) struct Project {
     folder: Folder,
@@ -34,7 +37,7 @@ pub(crate) struct Project {
 
 impl Project {
     pub(crate) fn new(database: Database, structs: &str) -> Self {
-        let folder = Folder::new().with("Cargo.toml", "").with("src/domain/mod.rs", structs);
+        let folder = Folder::new().with("Cargo.toml", NARROW).with("src/domain/mod.rs", structs);
         Self { folder, database }
     }
 

@@ -95,23 +95,3 @@ async fn structs_from_tables_keep_their_columns() {
         }
     }
 }
-
-#[tokio::test]
-async fn the_edition_changes_a_schema_only_by_implying_the_setting() {
-    for server in servers() {
-        let project = Project::with(server, "", &EVENT.replace("datetime(3)", "datetime")).await;
-        let set = |lines: &str| {
-            let manifest = format!("[package.metadata.doudou]\n{lines}\n");
-            std::fs::write(project.path().join("Cargo.toml"), manifest).unwrap();
-        };
-        project.run("sync").ended(0);
-        set("edition = '2027'\nwide-columns = false");
-        project.assert_in_sync("");
-        set("edition = '2027'");
-        project.run("sync").ended(0).prints("decimal(18,4)");
-        widen(&project);
-        project.assert_in_sync("");
-        set("edition = '2030'");
-        assert!(project.run("sync").err.contains("unknown edition `2030`"));
-    }
-}

@@ -71,14 +71,8 @@ impl Counter {
         counter
     }
 
-    /// Opens a pool of one connection, whose tables have the edition.
+    /// Opens a pool of one connection.
     pub async fn connect(&self) -> doudou_db::Db {
-        let db = self.connect_without_edition().await;
-        db.assume_edition();
-        db
-    }
-
-    pub async fn connect_without_edition(&self) -> doudou_db::Db {
         let mut options = doudou_db::Options::new(&self.url).unwrap();
         options.pool_size = 1;
         options.pipeline = self.pipeline;

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use doudou_ddl::parse::{ParseError, StoredTypes, database, declare, has_edition};
+use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
 use doudou_schema::Kind;
 use doudou_schema::declared::{Table, TableName};
+use doudou_schema::mysql::lower::narrow_type;
 use doudou_schema::release::{Comparison, Difference, Finding, compare_with};
 
 use super::folders::Folders;
@@ -20,7 +21,6 @@ use crate::project::domains;
 pub(super) fn report(old: &Folders, new: &Folders) -> usize {
     let source = new.declarations.join("src");
     let kind = database(&source);
-    let has_edition = has_edition(&source);
     let (old_domains, new_domains) = match read_both(old, new, kind) {
         Ok(domains) => domains,
         Err(failure) => {
@@ -29,8 +29,7 @@ pub(super) fn report(old: &Folders, new: &Folders) -> usize {
         }
     };
     let unreadable = unreadable_values(&old_domains, &new_domains);
-    let Comparison { differences, findings, .. } =
-        compare_tables(old_domains, new_domains, kind, has_edition);
+    let Comparison { differences, findings, .. } = compare_tables(old_domains, new_domains, kind);
 
     let mut counts = Counts::default();
     for difference in &differences {
@@ -81,15 +80,34 @@ fn unreadable_values(old: &Domains, new: &Domains) -> Vec<(TableName, String)> {
     problems
 }
 
-fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind, has_edition: bool) -> Comparison {
+fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind) -> Comparison {
     // A table that becomes a view, or the reverse, is neither dropped nor created.
     let both = old.tables.iter().chain(&new.tables);
     let views: Vec<_> = both.filter(|table| table.is_view).map(Table::full_name).collect();
     old.tables.retain(|table| !views.contains(&table.full_name()));
     new.tables.retain(|table| !views.contains(&table.full_name()));
 
-    let edition = if has_edition { Some(&new.numbered_enums) } else { None };
-    compare_with(kind, &old.tables, "the old version", &new.tables, edition)
+    follow_new_mapping(&mut old.tables, &new.tables, kind);
+    compare_with(kind, &old.tables, "the old version", &new.tables, new.numbered_enums)
+}
+
+/// Gives the old tables the `wide-columns` of the new ones, if only the new manifest has that line.
+///
+/// Without the line, only the database tells whether its columns are narrow, and the line is added
+/// to say what should become of them.
+fn follow_new_mapping(old: &mut [Table], new: &[Table], kind: Kind) {
+    let Some(is_wide) = new.first().and_then(|table| table.wide_columns) else { return };
+    let mut is_affected = false;
+    for table in old.iter_mut().filter(|table| table.wide_columns.is_none()) {
+        is_affected |= table.columns.iter().any(|column| narrow_type(table, column).is_some());
+        table.wide_columns = Some(is_wide);
+    }
+    if is_affected && kind != Kind::Postgres {
+        output::warning(
+            "only the new version sets `wide-columns`, so its effect isn't compared; `doudou ddl \
+             plan` shows whether it changes the columns",
+        );
+    }
 }
 
 /// The numbers of reported changes.

@@ -155,13 +155,11 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
         }
     };
 
-    // With the edition, a conflict keeps the service from running.
-    if let Some(conflict) = &conflict
-        && package.has_edition()
-    {
+    // A conflict keeps the service from running.
+    if let Some(conflict) = conflict {
         return Some(Err(failure!("{name}: {conflict}")));
     }
-    if let Some(warning) = conflict.or(other_port) {
+    if let Some(warning) = other_port {
         warnings.push(format!("{name}: {warning}"));
     }
     Some(Ok(format!("{name}: the database is {target}, from {origin}")))

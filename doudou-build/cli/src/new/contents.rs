@@ -100,7 +100,7 @@ pub(super) fn imported(
     }
     let values = [
         ("package", &*names.package),
-        ("metadata", &metadata),
+        ("metadata", &metadata_table(&metadata)),
         ("dependencies", &dependencies),
         ("profile", if place.is_member { "" } else { PROFILE }),
     ];
@@ -126,6 +126,14 @@ pub(super) fn imported(
     Ok(application)
 }
 
+/// Returns the manifest's table for these settings and a blank line, or nothing if there is no setting.
+fn metadata_table(settings: &str) -> String {
+    match settings.trim() {
+        "" => String::new(),
+        settings => format!("[package.metadata.doudou]\n{settings}\n\n"),
+    }
+}
+
 /// Replaces the placeholders in the path and in the contents of each template.
 fn fill_all(templates: &[(&str, &str)], values: &[(&str, &str)]) -> Files {
     templates.iter().map(|(path, text)| (fill(path, values), fill(text, values))).collect()
@@ -141,7 +149,7 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
         ("doudou-rt", &source.dependency("doudou-rt")),
         ("doudou-build", &source.dependency("doudou-build")),
         ("doudou-ddl", &source.dependency("doudou-ddl")),
-        ("metadata", &application.metadata),
+        ("metadata", &metadata_table(&application.metadata)),
         ("dependencies", &application.dependencies),
         ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),

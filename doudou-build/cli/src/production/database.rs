@@ -88,19 +88,16 @@ fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
     preferred(package).and(Target::choose(&lookup, &Profile::default()).ok())
 }
 
-/// Prints the database of a profile, and any conflict in its settings.
+/// Prints the database of a profile.
 ///
 /// # Errors
-/// There is a conflict, and the service has the edition, so it wouldn't start.
+/// Its settings conflict, so the service wouldn't start.
 pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
     let Some(Chosen { target, origin, conflict, .. }) = chosen(package, settings) else {
         return Ok(());
     };
     if let Some(conflict) = conflict {
-        if package.has_edition() {
-            return Err(failure!("{}: {conflict}", package.name));
-        }
-        output::warning(conflict);
+        return Err(failure!("{}: {conflict}", package.name));
     }
     output::line(format_args!("  the database is {target}, from {origin}"));
     Ok(())

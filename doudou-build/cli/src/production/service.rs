@@ -12,7 +12,7 @@ use doudou_text::dotenv;
 use super::database;
 use super::settings::{self, PRODUCTION, Settings};
 use crate::arguments::production::Scope;
-use crate::outcome::{Failure, Result, failure};
+use crate::outcome::{Result, failure};
 use crate::project::{Package, Workspace};
 use crate::{files, output, tools};
 
@@ -187,16 +187,6 @@ impl<'a> System<'a> {
 }
 
 impl Service<'_> {
-    /// Fails if the service has the edition, and otherwise prints the failure as a warning.
-    pub(super) fn refuse_or_warn(&self, failure: Failure) -> Result<()> {
-        if self.package.has_edition() {
-            return Err(failure);
-        }
-        let help = failure.help.map_or_default(|help| format!("\n  {help}"));
-        output::warning(format_args!("{}{help}", failure.message));
-        Ok(())
-    }
-
     /// Whether the service is a node of a cluster. Without `GDD_MODE`, the services of a workspace
     /// are, as under `doudou run --all`.
     pub(super) fn joins_cluster(&self) -> bool {

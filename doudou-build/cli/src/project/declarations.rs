@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use doudou_build::syntax::{DeclarationsError, declarations_of, has_edition, service_of};
+use doudou_build::syntax::{DeclarationsError, declarations_of, service_of};
 use doudou_build::tooling::OtherPackage;
 
 use super::{Package, Workspace};
@@ -80,11 +80,6 @@ impl Package {
             self.dependencies.iter().find(|dependency| dependency.name == declarations.name)?;
         let library = declarations.targets_of("lib").next()?;
         Some(dependency.rename.as_ref().unwrap_or(&library.name).replace('-', "_"))
-    }
-
-    /// Whether the service has doudou's edition.
-    pub(crate) fn has_edition(&self) -> bool {
-        has_edition(self.declarations().folder())
     }
 
     /// Whether this package or its declarations enable a feature of doudou-rt.

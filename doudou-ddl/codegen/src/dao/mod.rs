@@ -176,9 +176,6 @@ fn write_table_list(code: &mut Code, bindings: &Bindings) {
     if bindings.has_topics {
         calls += ".with_topics()";
     }
-    if bindings.has_edition {
-        calls += ".with_edition()";
-    }
     if !bindings.external_tables.is_empty() {
         calls += &format!(".with_external(&{:?})", bindings.external_tables);
     }

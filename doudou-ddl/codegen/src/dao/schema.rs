@@ -218,7 +218,7 @@ macro_rules! by_fields {
 by_fields!(Table {
     name namespace renamed_from earlier_names comment columns primary_key indexes foreign_keys checks exclusions
     partition_by partition_of inherits is_unlogged engine charset collation row_format options
-    has_wide_columns distributes_tenants is_view
+    wide_columns distributes_tenants is_view
 } Table::default());
 by_fields!(TableName { namespace name });
 by_fields!(Column {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use doudou_build::syntax::{
-    self, Lints, Modules, dependency_features, dependency_names, package_settings,
+    Lints, Modules, dependency_features, dependency_names, package_settings,
 };
 use doudou_build::{Diagnostic, Span};
 use doudou_model::Kind;
@@ -95,17 +95,16 @@ pub fn mapping(domain: &Path) -> Mapping {
     if has_wide_columns(domain) { Mapping::Wide } else { Mapping::Narrow }
 }
 
-/// Whether the package of a domain sets `wide-columns = true`, or has the edition and doesn't set
-/// it to `false`. The domain need not exist.
+/// Whether the package of a domain has wide columns: unless it sets `wide-columns = false`. The
+/// domain need not exist.
 #[must_use]
 pub fn has_wide_columns(domain: &Path) -> bool {
-    flag(domain, WIDE_COLUMNS).unwrap_or_else(|| has_edition(domain))
+    wide_columns(domain).unwrap_or(true)
 }
 
-/// Whether the package of a domain has the edition.
-#[must_use]
-pub fn has_edition(domain: &Path) -> bool {
-    syntax::has_edition(&package_of(domain))
+/// Returns the value of `wide-columns` in the package of a domain, if it has that line.
+pub(super) fn wide_columns(domain: &Path) -> Option<bool> {
+    flag(domain, WIDE_COLUMNS)
 }
 
 /// Whether the package of a domain forbids a lint of rustdoc.
@@ -153,14 +152,10 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
     if modules.sources.read(&package.join("Cargo.toml")).is_err() {
         return;
     }
-    modules.diagnostics.extend(syntax::check_edition(&package, &mut modules.sources));
 
     for (key, value) in package_settings(&package) {
         let Some(span) = modules.sources.setting(&package, &key) else { continue };
-        // `check_edition` has covered these keys.
-        if !syntax::is_edition_key(&key) {
-            modules.diagnostics.extend(check_setting(&key, &value, span));
-        }
+        modules.diagnostics.extend(check_setting(&key, &value, span));
     }
 }
 
@@ -187,6 +182,8 @@ fn check_setting(key: &str, value: &str, span: Span) -> Option<Diagnostic> {
         }
         // The commands that read these settings check them.
         CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON | IMPORT_TOKEN_HEADER => None,
+        // It has no effect, but a project that may return to 0.1.13 must keep it.
+        "edition" => None,
         _ => Some(unknown_setting(key, span)),
     }
 }
@@ -206,7 +203,7 @@ fn unknown_setting(key: &str, span: Span) -> Diagnostic {
 
     let message = format!(
         "{message}: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, \
-         `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, \
+         `{DISTRIBUTE_TENANTS}`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, \
          `{IMPORT_JACKSON}`, `{IMPORT_TOKEN_HEADER}` and `{WIDE_COLUMNS}`"
     );
     Diagnostic::warning(message, span, "")

@@ -43,7 +43,8 @@
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
 //!
-//! With the edition or `wide-columns = true` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
+//! Those are the types of `wide-columns = false` under `[package.metadata.doudou]` in `Cargo.toml`.
+//! By default, a `Decimal` is
 //! `decimal(18,4)`, a time of day or a duration is `time(6)`, and every date with a time is
 //! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
 //!
@@ -101,7 +102,7 @@ pub use files::ParseError;
 #[doc(hidden)]
 pub use manifest::{
     CRUD_DELETED, CRUD_LIVE, CRUD_PREFIX, EXTERNAL_TABLES, IMPORT_JACKSON, IMPORT_TOKEN_HEADER,
-    depends_on, external_tables, has_edition, manifest_path, mapping, runtime_name,
+    depends_on, external_tables, manifest_path, mapping, runtime_name,
 };
 pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 pub use mysql::parse;
@@ -245,7 +246,7 @@ fn warn_about_columns(
     problems: &mut Vec<Problem>,
 ) {
     let table = &draft.table;
-    let has_narrow_decimals = rounds_decimals && !table.has_wide_columns && !table.is_view;
+    let has_narrow_decimals = rounds_decimals && !table.has_wide_columns() && !table.is_view;
     for (column, spans) in table.columns.iter().zip(&draft.spans.columns) {
         if has_narrow_decimals && column.ty == declared::Type::Decimal && column.sql_type.is_none()
         {

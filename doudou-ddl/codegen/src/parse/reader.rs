@@ -22,7 +22,7 @@ pub(super) struct Reader {
     pub(super) problems: Vec<Problem>,
     /// The structs that an error has already named as not being tables.
     pub(super) reported: BTreeSet<ItemId>,
-    pub(super) has_wide_columns: bool,
+    pub(super) wide_columns: Option<bool>,
     pub(super) distributes_tenants: bool,
     definitions: BTreeMap<ItemId, Definition>,
     structs: BTreeMap<ItemId, Arc<Struct>>,
@@ -74,7 +74,7 @@ impl Reader {
             named,
             problems: Vec::new(),
             reported: BTreeSet::new(),
-            has_wide_columns: manifest::has_wide_columns(domain),
+            wide_columns: manifest::wide_columns(domain),
             distributes_tenants: manifest::distributes_tenants(domain),
             definitions,
             structs: BTreeMap::new(),

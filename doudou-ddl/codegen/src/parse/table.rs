@@ -56,12 +56,12 @@ pub(super) fn assemble(
         flat_structs.push(FlatStruct { structure, fields, gaps });
     }
 
-    let has_wide_columns = reader.has_wide_columns;
+    let wide_columns = reader.wide_columns;
     let distributes_tenants = reader.distributes_tenants;
     let results = parallel::map(&flat_structs, |flat| {
         let mut problems = Vec::new();
         let mut draft = build_draft(flat, prefix, &mut problems);
-        draft.table.has_wide_columns = has_wide_columns;
+        draft.table.wide_columns = wide_columns;
         draft.table.distributes_tenants = distributes_tenants;
         (draft, problems)
     });

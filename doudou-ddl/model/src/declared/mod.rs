@@ -86,8 +86,9 @@ pub struct Table {
     pub row_format: Option<String>,
     /// `options`: further options or storage parameters, as SQL.
     pub options: Option<String>,
-    /// Whether the package sets `wide-columns = true`.
-    pub has_wide_columns: bool,
+    /// The package's `wide-columns`, if its manifest has that line; see
+    /// [`has_wide_columns`](Self::has_wide_columns).
+    pub wide_columns: Option<bool>,
     /// Whether the package sets `distribute-tenants = true`.
     pub distributes_tenants: bool,
     /// `view`: it is only read. [`split_views`] keeps it out of plans.
@@ -104,6 +105,12 @@ pub fn split_views(mut all: Vec<Table>) -> (Vec<Table>, Vec<Table>) {
 }
 
 impl Table {
+    /// Whether times and decimals without a stated type get the wide types, which is the default.
+    #[must_use]
+    pub fn has_wide_columns(&self) -> bool {
+        self.wide_columns.unwrap_or(true)
+    }
+
     /// Returns the column with `#[dd(tenant)]`.
     #[must_use]
     pub fn tenant(&self) -> Option<&Column> {

@@ -56,7 +56,7 @@ impl Connection {
         declared: &[Table],
         prefix: &str,
     ) -> Result<Described, Error> {
-        let is_wide = declared.iter().any(|table| table.has_wide_columns);
+        let is_wide = declared.iter().any(Table::has_wide_columns);
         let mapping = if is_wide { Mapping::Wide } else { Mapping::Narrow };
         self.describe(declared, prefix, mapping).await
     }

@@ -356,11 +356,11 @@ impl Connection {
         each!(self, own => own.lock_status().await)
     }
 
-    /// Returns the statements with which a script warns that it runs in another database than
-    /// this one, or stops if it `is_strict`. They are empty for a database without a name.
+    /// Returns the statements with which a script stops in another database than this one. They are
+    /// empty for a database without a name.
     #[must_use]
-    pub fn expect_database(&self, is_strict: bool) -> String {
-        self.dialect().expect_database(self.database(), is_strict)
+    pub fn expect_database(&self) -> String {
+        self.dialect().expect_database(self.database())
     }
 
     /// Makes the checks of [`apply`](Self::apply) that go beyond the plan, for a script of the latest plan.

@@ -171,9 +171,8 @@ pub(crate) trait Dialect: Sync {
         None
     }
 
-    /// Returns the statements with which a script warns that it runs in another database than
-    /// `name`, or stops if it `is_strict`.
-    fn expect_database(&self, _name: &str, _is_strict: bool) -> String {
+    /// Returns the statements with which a script stops in another database than `name`.
+    fn expect_database(&self, _name: &str) -> String {
         String::new()
     }
 

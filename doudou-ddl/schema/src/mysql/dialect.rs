@@ -110,14 +110,11 @@ impl Dialect for MySql {
     }
 
     /// An invalid `sql_mode` fails with its own text.
-    fn expect_database(&self, name: &str, is_strict: bool) -> String {
+    fn expect_database(&self, name: &str) -> String {
         let is_other = format!("NOT DATABASE() <=> {}", sql::string(name));
-        let check = if is_strict {
-            format!("SET sql_mode = IF({is_other}, '{OTHER_DATABASE}', @@sql_mode)")
-        } else {
-            format!("SELECT '{OTHER_DATABASE}' AS warning FROM DUAL WHERE {is_other}")
-        };
-        format!("SET NAMES utf8mb4;\n{check};\n")
+        format!(
+            "SET NAMES utf8mb4;\nSET sql_mode = IF({is_other}, '{OTHER_DATABASE}', @@sql_mode);\n"
+        )
     }
 
     /// A collation takes different texts for equal, and a float's text is rounded.

@@ -7,22 +7,6 @@ use super::{
     Risk, Sign, refusal, rendered,
 };
 
-impl Plan {
-    /// Whether the plan drops or renames an object, or loses values or a constraint. Replacing a
-    /// definition doesn't count, also if an index or a constraint is dropped and added again for that.
-    #[must_use]
-    pub fn drops_or_renames(&self) -> bool {
-        let additions = Additions::of(self.changes_by_table());
-        self.changes_by_table().any(|(table, change)| {
-            let loses_values = change.allow.is_some();
-            loses_values
-                || !change.lost_constraints.is_empty()
-                || !additions.dropped_by(table, change).is_empty()
-                || additions.is_lasting_rename(table, change)
-        })
-    }
-}
-
 /// Counts the objects that changes drop for good, by the word for their kind. The parts of a dropped
 /// table don't count.
 pub fn count_drops<'a>(
@@ -118,18 +102,6 @@ impl<'a> Additions<'a> {
                 .map(|name| ObjectKey { table, kind: "constraint", name: Some(name.as_str()) })
                 .collect(),
             _ => Vec::new(),
-        }
-    }
-
-    /// Whether a change renames an object or a label, other than to free the name for a new index.
-    fn is_lasting_rename(&self, table: &'a str, change: &'a Change) -> bool {
-        match (&change.edit, &change.object) {
-            // PostgreSQL's old index makes way for its successor.
-            (Edit::Rename { from }, Object::Index(_)) => {
-                !self.contains(table, Object::Index(from.as_str()))
-            }
-            (Edit::Rename { .. } | Edit::Relabel { .. }, _) => true,
-            _ => false,
         }
     }
 }

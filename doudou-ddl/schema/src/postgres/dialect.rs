@@ -122,11 +122,10 @@ impl Dialect for Postgres {
         )
     }
 
-    fn expect_database(&self, name: &str, is_strict: bool) -> String {
+    fn expect_database(&self, name: &str) -> String {
         let block = format!(
-            "BEGIN IF current_database() <> {} THEN RAISE {} '{OTHER_DATABASE}'; END IF; END",
+            "BEGIN IF current_database() <> {} THEN RAISE EXCEPTION '{OTHER_DATABASE}'; END IF; END",
             names::string(name),
-            if is_strict { "EXCEPTION" } else { "WARNING" }
         );
         format!("DO {};\n", names::string(&block))
     }

@@ -21,8 +21,8 @@ pub struct Settings {
     /// column is that their SQL text contains its name.
     pub ignores_mentions: bool,
     /// Whether this sync may remove the old name of a renamed table or column once no version needs
-    /// it. Default: only `doudou ddl sync` and a program in development may.
-    pub finishes_renames: Option<bool>,
+    /// it. `doudou ddl sync` and a program in development always may.
+    pub finishes_renames: bool,
     /// The largest table, in rows, on which a statement that blocks writes may run. Default: no
     /// limit.
     pub blocking_rows: Option<u64>,
@@ -38,8 +38,6 @@ pub struct Settings {
     pub external_tables: Vec<String>,
     /// The service's table prefix, if this sync lacks it. Its tables are not taken for renamed ones.
     pub unused_prefix: Option<String>,
-    /// Whether the package of the structs has the edition, which turns some warnings into refusals.
-    pub has_edition: bool,
     /// Whether the plan is only for review, so that another account may check and apply it.
     pub is_review: bool,
     /// The columns whose field is an enum with a `repr`, as pairs of full table name and column name.
@@ -66,14 +64,14 @@ impl Release {
         Self { settings, ..self }
     }
 
-    /// Returns the settings. Their mode may have been lowered by [`Self::only_check`].
+    /// Returns the settings. The mode is lowered to a check if the sync must not change tables.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
 
     /// Keeps a sync that would change the tables from doing so.
-    pub fn only_check(&mut self) {
+    pub(crate) fn only_check(&mut self) {
         if self.settings.mode == Mode::Apply {
             self.settings.mode = Mode::Check;
         }
@@ -81,7 +79,7 @@ impl Release {
 
     /// See [`Settings::finishes_renames`].
     pub(crate) fn finishes_renames(&self) -> bool {
-        self.settings.finishes_renames.unwrap_or(self.finishes_renames_by_default)
+        self.settings.finishes_renames || self.finishes_renames_by_default
     }
 
     /// Whether another program owns a table, also one that its struct would rename.

@@ -201,12 +201,6 @@ impl Db {
         shapes.map(|shape| qualified(shape, shape.name())).collect()
     }
 
-    /// Whether the package of `T` has the edition.
-    #[doc(hidden)]
-    pub fn has_edition<T: Table>() -> bool {
-        T::shape().domain.has_edition()
-    }
-
     /// Returns the holders of the accounts with these keys, also of soft-deleted ones.
     #[doc(hidden)]
     pub async fn holders_of<T: Keyed>(&self, keys: Vec<T::Key>) -> Result<Vec<String>> {

@@ -145,7 +145,7 @@ impl Session<'_> {
                 .await;
         }
 
-        self.begin_write(shape, RowSource::Read, may_need_undo).await?;
+        self.begin_write(RowSource::Read, may_need_undo).await?;
         self.write(statement, false, &rows, None).await?;
         let read_back = self.read_written(by_key).await;
         let found = self.note_loss(read_back, shape, Event::Insert)?;
@@ -224,7 +224,7 @@ impl Session<'_> {
         let had_older_row = !in_transaction && self.has_row(by_key.clone()).await?;
 
         let may_roll_back = may_need_undo || in_transaction || had_older_row;
-        self.begin_write(shape, RowSource::Read, may_roll_back).await?;
+        self.begin_write(RowSource::Read, may_roll_back).await?;
         self.write(statement.clone(), false, rows, None).await?;
         let found = self.read_written(by_key.clone()).await?;
         let may_be_older =

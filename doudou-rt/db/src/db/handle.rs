@@ -3,7 +3,6 @@
 use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -77,8 +76,6 @@ pub(super) struct Shared {
     pub(super) options: Options,
     /// See [`Db::without_returning`].
     pub(super) uses_returning: bool,
-    /// See [`Db::assume_edition`].
-    pub(super) assumes_edition: AtomicBool,
     #[cfg(any(feature = "mysql", feature = "pipeline"))]
     pub(super) lanes: Lanes,
     /// The tables whose upsert in one statement was refused, as for a rule or a missing right.
@@ -159,7 +156,6 @@ impl Db {
             replicas: OnceLock::new(),
             options,
             uses_returning: true,
-            assumes_edition: false.into(),
             #[cfg(any(feature = "mysql", feature = "pipeline"))]
             lanes: Lanes::default(),
             unmergeable: TableSet::default(),
@@ -196,12 +192,6 @@ impl Db {
             Err(shared) => shared,
         };
         self
-    }
-
-    /// Makes the pool act as if all tables had the edition. For tests.
-    #[doc(hidden)]
-    pub fn assume_edition(&self) {
-        self.0.shared.assumes_edition.store(true, Ordering::Relaxed);
     }
 
     /// Returns the kind of database.
@@ -389,12 +379,6 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Shared {
-    /// Whether the stricter rules of the edition apply to a table.
-    #[inline]
-    pub(super) fn has_edition(&self, shape: &Shape) -> bool {
-        shape.domain.has_edition() || self.assumes_edition.load(Ordering::Relaxed)
-    }
-
     /// Starts an operation on a reserved connection, whose transaction has this `depth`. It first
     /// brings the builder of statements up to date, if that is due.
     pub(super) async fn session(

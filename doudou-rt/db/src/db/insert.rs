@@ -109,9 +109,8 @@ impl<S: Tenancy> Db<S> {
     /// but an `auto` column whose value is 0 gets a new id. So
     /// `db.insert(&User { id: 0, ..original })` copies a row, without its related rows.
     ///
-    /// On MySQL, a second statement reads the row. With the edition and outside a transaction, the
-    /// row may then show a later change by another session, and is [`Error::Unreturned`] if that has
-    /// deleted it. [`insert_returning_key`](Self::insert_returning_key) needs no such read.
+    /// On MySQL, a second statement reads the row in the same transaction.
+    /// [`insert_returning_key`](Self::insert_returning_key) needs no such read.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -452,7 +451,7 @@ impl Session<'_> {
         let mut result = if returning || key.has_auto_column(&layout) {
             let mut rows = [row];
             let statement = self.builder.insert(shape, &mut rows, mode)?;
-            self.begin_write(shape, source, may_need_undo).await?;
+            self.begin_write(source, may_need_undo).await?;
             match (self.write(statement, returning, &rows, None).await, source) {
                 (Err(error), _) => Err(error),
                 (Ok(done), RowSource::Read) => {

@@ -152,23 +152,17 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
-    /// Prepares the read of one row. With the edition, it fails if nothing decides which row.
+    /// Prepares the read of one row. It fails if nothing decides which row.
     /// `method` names the caller in that message.
     fn prepare_one(&self, method: &str, query: impl IntoQuery) -> Result<Select> {
         let select = self.prepare(query);
         if has_arbitrary_first_row(&select) {
-            let shape = select.rows.shape;
-            let problem =
-                format!("every optional filter of `{method}` on `{}` is `None`", shape.name());
-            if self.0.shared.has_edition(shape) {
-                return Err(Error::Invalid {
-                    message: format!("{problem}; at least one needs a value"),
-                });
-            }
-            warn_once(format!(
-                "{problem}, so it reads an arbitrary row (an error in doudou's edition 2027); test \
-                 for that first, or `sort` the query if the first row is meant"
-            ));
+            let table = select.rows.shape.name();
+            let message = format!(
+                "every optional filter of `{method}` on `{table}` is `None`; give at least one a \
+                 value, or `sort` the query if its first row is meant"
+            );
+            return Err(Error::Invalid { message });
         }
         Ok(first_only(select))
     }

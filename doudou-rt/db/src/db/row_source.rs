@@ -1,6 +1,5 @@
 //! Decides whether a write returns its row or reads it back, and whether it needs a transaction.
 
-use super::operation::Operation;
 use super::session::Session;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Rows, Select};
@@ -24,35 +23,17 @@ impl RowSource {
 
 impl Session<'_> {
     /// Begins the transaction of a write, if it needs one. `may_need_undo` says that its row may be
-    /// unreadable, or is worthless after another session's change.
+    /// unreadable, or is worthless after another session's change. A row that is read back needs
+    /// one too, or the read might show another session's change.
     pub(super) async fn begin_write(
         &mut self,
-        shape: &Shape,
         source: RowSource,
         may_need_undo: bool,
     ) -> Result<()> {
-        if may_need_undo || source == RowSource::Read && self.reads_back_in_transaction(shape) {
+        if may_need_undo || source == RowSource::Read {
             self.begin().await?;
         }
         Ok(())
-    }
-
-    /// Whether a write and the read of its row must share a transaction.
-    fn reads_back_in_transaction(&self, shape: &Shape) -> bool {
-        let is_single_write = matches!(
-            self.operation,
-            Operation::Insert
-                | Operation::InsertOrIgnore
-                | Operation::InsertReturningKey
-                | Operation::Patch
-        );
-        // Another session may come between a write and its read only for these operations, and only
-        // with the edition.
-        if !is_single_write || !self.shared.has_edition(shape) {
-            return true;
-        }
-        // The read of such a table needs a transaction anyway; see `read_from_primary`.
-        self.depth == 0 && self.shared.append_only.contains(shape)
     }
 
     /// Reads the row that was just written. If the read fails and the write stays, the error says so.

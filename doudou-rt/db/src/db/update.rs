@@ -444,7 +444,7 @@ impl Session<'_> {
             || (0..layout.columns.len()).any(|at| layout.admits_unreadable(at))
             // Another session could change a computed value before it is read back.
             || !returning && changes.0.iter().any(|(_, change)| change.reads_row());
-        self.begin_write(shape, source, may_need_undo).await?;
+        self.begin_write(source, may_need_undo).await?;
 
         let result = match (self.update(&rows, changes, returning).await, source) {
             (Err(error), _) => Err(error),

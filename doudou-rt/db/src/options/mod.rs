@@ -220,8 +220,8 @@ impl Options {
     /// A `DATABASE_URL` from a file never overrides `DB_HOST`, `DB_SCHEMA`, `DB_USER` or
     /// `DB_PASSWD` of the environment. `doudou-ddl` chooses in the same way.
     ///
-    /// If the settings name two databases, or a profile names none, a warning has both sources. With
-    /// the edition, [`Db::sync`](crate::Db::sync) and [`Db::release`](crate::Db::release) then fail.
+    /// If the settings name two databases, or a profile names none, a warning has both sources.
+    /// [`Db::sync`](crate::Db::sync) and [`Db::release`](crate::Db::release) then fail.
     ///
     #[doc = include_str!("choice.md")]
     pub fn from_env() -> Result<Self> {

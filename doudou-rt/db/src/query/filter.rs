@@ -21,8 +21,8 @@ use crate::value::Arguments;
 /// `T: db::Table`, or `T: db::Keyed` if it needs the primary key `T::Key`.
 ///
 /// If every part of its filter is `None`, `Db::one` or `Db::find` would return an arbitrary row.
-/// With the edition, that is `Error::Invalid`, and without it a warning. A sorted query or an
-/// aggregate without groups is exempt, and so is a plain `user::all()`.
+/// That is `Error::Invalid`. A sorted query or an aggregate without groups is exempt, and so is a
+/// plain `user::all()`.
 ///
 /// The third parameter is always `()`. It only serves type inference.
 #[must_use]

@@ -50,14 +50,11 @@ pub trait Keyed: Table {
 pub struct Tables {
     /// The tables, and then the views.
     pub(crate) shapes: &'static [&'static Shape],
-    /// A bit for each [`Feature`] whose tables belong to them, and [`EDITION`].
+    /// A bit for each [`Feature`] whose tables belong to them.
     flags: u8,
     /// The patterns of the tables that another program owns.
     pub(crate) external_patterns: &'static [&'static str],
 }
-
-/// The flag of [`Tables`] for a package that has the edition.
-const EDITION: u8 = 1 << 7;
 
 /// Returns the flag of [`Tables`] for a feature.
 const fn feature_flag(feature: Feature) -> u8 {
@@ -91,22 +88,11 @@ impl Tables {
         self.with_jobs().with_feature(Feature::Topics)
     }
 
-    /// Notes that the package of the tables has the edition.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn with_edition(self) -> Self {
-        self.with_flag(EDITION)
-    }
-
     /// Notes the `external-tables` of the package.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_external(self, patterns: &'static [&'static str]) -> Self {
         Self { external_patterns: patterns, ..self }
-    }
-
-    pub(crate) fn has_edition(self) -> bool {
-        self.has_flag(EDITION)
     }
 
     const fn with_feature(self, feature: Feature) -> Self {

@@ -15,8 +15,8 @@ use crate::logins::hashing::stamp;
 /// The length of a token's secret, in hexadecimal digits.
 const SECRET_DIGITS: usize = 64;
 
-/// The digits before a tag that replaces the end of the secret. Programs without the edition may rely
-/// on the length of a token.
+/// The digits before a tag that replaces the end of the secret. Stored tokens of 64 characters
+/// have this form.
 const BEFORE_INNER_TAG: &str = "d0d07ab1";
 
 const TAG_DIGITS: usize = 8;
@@ -42,12 +42,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     }
 
     pub(super) fn new_token() -> Result<String> {
-        let mut token = new_secret()?;
-        if !Db::has_edition::<T>() {
-            // This shortens the secret by the length of the tag.
-            token.replace_range(INNER_TAG_PREFIX_START.., BEFORE_INNER_TAG);
-        }
-        Ok(token + &Self::own_tag())
+        Ok(new_secret()? + &Self::own_tag())
     }
 
     /// Returns the digest of an account's password that its keys store, if it has a password.

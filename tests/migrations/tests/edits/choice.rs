@@ -7,8 +7,6 @@ use std::process::Command;
 
 use doudou_db::{Db, Error};
 use doudou_test_support::ddl_program::{Folder, Run};
-use doudou_test_support::fails;
-use doudou_test_support::orm::connect;
 use doudou_test_tables::dao;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -45,7 +43,6 @@ enum Selection {
 struct Layout {
     sources: [Option<(Form, &'static str)>; 5],
     selection: Selection,
-    has_edition: bool,
 }
 
 impl Layout {
@@ -63,11 +60,7 @@ impl Layout {
             let source = (*forms.choose(random).unwrap(), *names.choose(random).unwrap());
             random.random_bool(chance).then_some(source)
         });
-        Self {
-            sources,
-            selection: *selections.choose(random).unwrap(),
-            has_edition: random.random(),
-        }
+        Self { sources, selection: *selections.choose(random).unwrap() }
     }
 
     /// Returns the sources that are read, with their positions.
@@ -159,8 +152,7 @@ impl Layout {
                 file => folder.write(&file.replace('P', "staging"), &text),
             }
         }
-        let edition = if self.has_edition { "edition = \"2027\"" } else { "" };
-        folder.write("Cargo.toml", &format!("[package.metadata.doudou]\n{edition}"));
+        folder.write("Cargo.toml", "");
         let (profile, flags) = match self.selection {
             Selection::None => (None, ""),
             Selection::Variable => (Some("staging"), ""),
@@ -181,7 +173,10 @@ fn database<'a>(log: &'a str, start: &str) -> Option<&'a str> {
 #[tokio::test]
 async fn random_settings_select_the_database_of_the_model() {
     if env::var_os(AS_SERVICE).is_some() {
-        return drop(Db::from_env().await);
+        if let Err(Error::Config(refusal)) = Db::from_env().await {
+            eprintln!("refused: {refusal}");
+        }
+        return;
     }
     // Nothing listens there, so both programs stop after they have named their database.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
@@ -197,15 +192,14 @@ async fn random_settings_select_the_database_of_the_model() {
 
         let chosen = layout.chosen();
         let used = database(&log, "connecting to ");
-        let is_warned = log.contains("warning: ");
         let is_refused = chosen.is_some() && used.is_none();
-        assert!(used == chosen || is_refused && layout.has_edition, "{context}");
-        assert!(!(is_warned && layout.has_edition), "{context}");
+        assert!(used == chosen || is_refused, "{context}");
+        assert!(!log.contains("warning: "), "{context}");
         if let Some(is_doubtful) = chosen.and_then(|chosen| layout.is_doubtful(chosen)) {
-            assert_eq!(is_warned || is_refused, is_doubtful, "{context}");
+            assert_eq!(is_refused, is_doubtful, "{context}");
             doubts[usize::from(is_doubtful)] += 1;
         }
-        if let Some(chosen) = chosen.filter(|_| is_warned || is_refused) {
+        if let Some(chosen) = chosen.filter(|_| is_refused) {
             assert!(log.contains(&format!("/{chosen} is used, from ")), "{context}");
         }
         if !flags.is_empty() {
@@ -218,8 +212,9 @@ async fn random_settings_select_the_database_of_the_model() {
         service.args([std::thread::current().name().unwrap(), "--exact", "--nocapture"]);
         service.current_dir(&folder.0).env_clear().envs(variables).env(AS_SERVICE, "1");
         let log = Run::from(service.output().unwrap()).err;
-        assert_eq!(database(&log, "the database is "), chosen, "{context}{log}");
-        assert_eq!(log.contains("WARN"), is_warned || is_refused, "{context}{log}");
+        assert_eq!(database(&log, "the database is "), used, "{context}{log}");
+        assert_eq!(log.contains("refused: "), used.is_none(), "{context}{log}");
+        assert!(!log.contains("WARN"), "{context}{log}");
     }
     assert!(doubts.iter().all(|&count| count > 30), "{doubts:?}");
 }
@@ -331,24 +326,13 @@ async fn a_profile_drops_nothing_in_another_database() {
             [("staging", "DB_SCHEMA=other"), ("staging", "DATABSE_URL=x"), ("stagign", "")]
         {
             std::fs::write(project.root().join(".env.staging"), text).unwrap();
-            for (arguments, code) in [("sync --allow-drop", 1), ("protect", 2), ("unprotect", 2)] {
+            for arguments in ["sync --allow-drop", "sync --reverse", "protect", "unprotect"] {
                 let run = project.command(arguments).env("GDD_ENV", profile).output().unwrap();
-                Run::from(run).ended(code).prints(".env.staging").prints("disagree");
+                Run::from(run).ended(2).prints(".env.staging");
             }
         }
         project.run("--env stagign check").ended(2).prints(".env.stagign.local");
         project.run("check").ended(1).prints(", from DATABASE_URL in the environment");
-    }
-}
-
-#[tokio::test]
-async fn a_service_in_doubt_destroys_nothing_and_with_the_edition_fails() {
-    use doudou_migration_tests::{after_dao, before_dao};
-    for project in Project::on(ALL_ENGINES).await {
-        let db = connect(&project.url, &[("DB_SCHEMA", "other"), ("GDD_ENV", "dev")]).await;
-        fails!(db.sync(dao::TABLES.with_edition()), Error::Config(_), "two databases");
-        db.sync(before_dao::TABLES).await.unwrap();
-        fails!(db.sync(after_dao::TABLES), Error::Schema(_), "nothing is dropped or renamed");
     }
 }
 
@@ -403,45 +387,9 @@ async fn a_production_server_with_one_settings_file_is_in_no_doubt() {
         // A developer's own file may name another database.
         let local = project.root().join(".env.local");
         std::fs::copy(project.root().join(".env"), &local).unwrap();
-        sync(&project).ended(1).prints("disagree");
+        sync(&project).ended(2).prints("names no database");
         std::fs::remove_file(local).unwrap();
         let run = sync(&project).ended(0);
         assert!(!run.err.contains("names no database"), "{run:?}");
-        project.set_edition();
-        sync(&project).ended(0);
-    }
-}
-
-#[tokio::test]
-async fn a_conflict_stops_only_drops_and_renames() {
-    for mut project in Project::on(ALL_ENGINES).await {
-        let index = |order: u8| format!(r#"#[dd(index(name = "both", order = {order}))]"#);
-        let a = format!("#[dd(unique)] {} a: i32", index(1));
-        project
-            .begin(&format!("{a}, c: Option<i32>"), "INSERT INTO north_item VALUES (1, 7, NULL)")
-            .await;
-        std::fs::write(project.root().join(".env.staging"), "DB_SCHEMA=other").unwrap();
-        let b = r#"#[dd(fill = "a + 1")] b: i32"#;
-        let d = format!("{} d: Option<i32>", index(2));
-        for (fields, code) in [
-            (format!("{a}, c: Option<i32>, {b}"), 0),
-            (format!("{a}, c: Option<i32>, {b}, {d}"), 0),
-            // The source of the backfill would be dropped afterwards.
-            (format!(r#"{a}, #[dd(fill = "c")] e: Option<i32>, {b}, {d}"#), 1),
-            (format!("{}, c: Option<i32>, {b}, {d}", a.replace("unique", "index")), 1),
-            (format!("#[dd(unique)] a: i32, c: Option<i32>, {b}, d: Option<i32>"), 1),
-            (format!(r#"{a}, #[dd(rename_from = "c")] e: Option<i32>, {b}, {d}"#), 1),
-        ] {
-            super::consent::declare(&project, &fields);
-            let before = project.dump().await;
-            let run =
-                project.command("sync --allow-drop").env("GDD_ENV", "staging").output().unwrap();
-            let run = Run::from(run).ended(code).prints("two databases");
-            if code == 1 {
-                run.prints("disagree");
-                assert_eq!(project.dump().await, before, "{fields}");
-            }
-        }
-        assert_eq!(project.value("SELECT b FROM north_item").await, "8");
     }
 }

@@ -68,14 +68,12 @@ async fn each_invented_value_is_named_with_and_without_records() {
 }
 
 #[tokio::test]
-async fn with_the_edition_the_rows_of_a_new_enum_need_a_variant() {
+async fn the_rows_of_a_new_enum_need_a_variant() {
     const STAGE: &str = "stage: Stage } #[repr(i32)] pub enum Stage { Open = 0, Done = 1";
     for field in ["size: Size", STAGE] {
         for mut project in Project::on(ALL_ENGINES).await {
             project.begin("", "INSERT INTO north_item VALUES (1)").await;
             declare(&project, field);
-            project.run("sync --dry-run").ended(0).prints("existing rows get");
-            project.set_edition();
             let before = project.dump().await;
             project.run("sync --allow-data-loss").ended(1).prints("need a variant");
             assert_eq!(project.dump().await, before);
@@ -115,12 +113,10 @@ async fn a_struct_that_looks_renamed_gets_the_hint() {
 }
 
 #[tokio::test]
-async fn with_the_edition_a_name_does_not_give_a_unique_index_away() {
+async fn a_name_does_not_give_a_unique_index_away() {
     for mut project in Project::on(SERVERS).await {
         let name = if project.engine == Engine::Postgres { "" } else { "a_idx" };
         project.begin("a: i32", &format!("CREATE UNIQUE INDEX {name} ON north_item (a)")).await;
-        project.run("sync --dry-run").ended(0).prints("will reject no more rows");
-        project.set_edition();
         project.run("sync").ended(1).prints("--allow-drop");
         project.run("sync --allow-drop --records").ended(0);
         for fields in ["#[dd(unique)] a: i32", "a: i32"] {
@@ -137,8 +133,6 @@ async fn an_index_and_a_column_of_one_name_are_allowed_separately() {
         declare(&project, "a: i32");
         project.run("sync").ended(1).prints("north_item.index:isbn,north_item.isbn");
         project.run("sync --allow-drop=item.index:isbn").ended(1).prints("column `isbn`");
-        project.run("sync --allow-drop=item.isbn --dry-run").ended(0).prints("names both");
-        project.set_edition();
         project.run("sync --allow-drop=item.isbn").ended(1);
         project.run("sync --allow-drop=item.isbn,item.index:isbn").ended(0);
     }

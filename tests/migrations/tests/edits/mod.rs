@@ -15,6 +15,7 @@ mod guesses;
 mod key_names;
 mod messages;
 mod moves;
+mod narrow;
 mod on_sqlite;
 mod order;
 mod origins;

@@ -106,7 +106,7 @@ async fn one_drop_is_allowed_and_another_column_is_kept() {
 }
 
 #[tokio::test]
-async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
+async fn a_forgotten_prefix_is_an_error() {
     const MISTAKE: &str = "a second set of tables";
     for mut project in Project::on(ALL_ENGINES).await {
         project.begin(PLAIN, "SELECT 1").await;
@@ -116,16 +116,6 @@ async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
             command.env("DB_PREFIX", "north_").current_dir(project.root());
             Run::from(command.output().unwrap())
         };
-        for command in ["plan", "sync --dry-run"] {
-            let shown = run(command).ended(0);
-            assert!(shown.err.contains(MISTAKE), "{shown:?}");
-        }
-        for format in ["text", "markdown", "sql"] {
-            let plan = run(&format!("-q plan --format {format}")).ended(0);
-            assert!(plan.err.contains(MISTAKE) && plan.out.contains(MISTAKE), "{plan:?}");
-            assert!(!plan.out.contains("rename_from"), "{plan:?}");
-        }
-        project.set_edition();
         run("plan --out a.plan").ended(2).prints(MISTAKE);
         run("sync").ended(2).prints(MISTAKE);
         run("--pre= sync").ended(0).prints("1 to create");

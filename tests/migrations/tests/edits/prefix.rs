@@ -1,4 +1,4 @@
-//! With the edition, the command means the tables that the service means.
+//! The command means the tables that the service means.
 
 use super::consent::declare;
 use super::engine::ALL_ENGINES;
@@ -17,7 +17,6 @@ fn run(project: &Project, arguments: &str) -> Run {
 async fn projects() -> Vec<Project> {
     let projects = Project::on(ALL_ENGINES).await;
     for project in &projects {
-        project.set_edition();
         declare(project, "a: i32");
     }
     projects
@@ -29,7 +28,7 @@ async fn the_prefix_applies_without_the_flag() {
         run(&project, "sync").ended(0).prints("the prefix is `north_`");
         project.run("check").ended(0);
         run(&project, "sync --reverse").ended(0).prints("nothing to do");
-        // Tables that an earlier release has created by mistake don't hide drift.
+        // Tables that were created by mistake don't hide drift.
         project.run("--pre= sync").ended(0);
         project.sql("ALTER TABLE north_item ADD b int").await.unwrap();
         run(&project, "check").ended(1);
@@ -60,17 +59,8 @@ async fn other_structs_or_databases_and_bare_tables_still_need_it() {
 }
 
 #[tokio::test]
-async fn without_the_edition_it_needs_the_flag() {
-    for project in Project::on(ALL_ENGINES).await {
-        declare(&project, "a: i32");
-        run(&project, "plan").ended(0).prints("no prefix").prints("+ item");
-    }
-}
-
-#[tokio::test]
 async fn protect_covers_the_tables_of_the_service_with_any_flag() {
     for protect in ["protect", "--pre protect", "--pre=south_ protect"] {
-        // Without the edition, no other command takes the prefix without `--pre`.
         for mut project in Project::on(ALL_ENGINES).await {
             project.begin("a: i32, #[dd(index)] b: i32, #[dd(unique)] c: i32", "SELECT 1").await;
             assert!(!run(&project, protect).ended(0).err.contains("warning"), "{protect}");

@@ -129,9 +129,11 @@ impl Project {
         fs::write(self.domain().join(file), text).unwrap();
     }
 
-    pub(super) fn set_edition(&self) {
-        let edition = "[package.metadata.doudou]\nedition = \"2027\"\n";
-        fs::write(self.root().join("Cargo.toml"), super::package::manifest() + edition).unwrap();
+    /// Replaces the lines of `[package.metadata.doudou]`.
+    pub(super) fn set_metadata(&self, lines: &str) {
+        let manifest =
+            format!("{}[package.metadata.doudou]\n{lines}\n", super::package::manifest());
+        fs::write(self.root().join("Cargo.toml"), manifest).unwrap();
     }
 
     /// Returns the text of each file of the domain.

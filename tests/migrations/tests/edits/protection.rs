@@ -146,15 +146,13 @@ async fn fail_over(engine: Engine) {
     project.run(&format!("{sync} --plan a.plan --any-database")).ended(0);
     assert_eq!(project.value("SELECT a FROM north_item").await, "7");
 
-    // Without protection, only the edition refuses another server at the plan's address.
+    // Another server at the plan's address is refused without protection too.
     project.run(&format!("unprotect --url {url}")).ended(0);
     project.run("unprotect").ended(0);
     project.run("sync --allow-drop").ended(0);
     declare(&project, "b: Option<i32>");
     project.run(&format!("plan --out b.plan --url {url}")).ended(0);
     *upstream.lock().unwrap() = address(&project.url);
-    project.run(&format!("{sync} --plan b.plan --dry-run")).ended(0).prints("another server");
-    project.set_edition();
     project.run(&format!("{sync} --plan b.plan")).ended(1).prints("another server");
 }
 

@@ -328,18 +328,15 @@ async fn a_script_drops_no_values_that_it_calls_absent() {
 }
 
 #[tokio::test]
-async fn with_the_edition_a_script_stops_in_another_database() {
+async fn a_script_stops_in_another_database() {
     for (mut project, mut other) in
         Project::on(SERVERS).await.into_iter().zip(Project::on(SERVERS).await)
     {
         declare(&project, "a: i32");
-        let lenient = project.run("plan --format sql").ended(0).prints("another database").out;
-        project.set_edition();
         let script = project.run("plan --format sql").ended(0).out;
         let error = other.script(&script).await.unwrap_err().to_string();
         assert!(error.contains("written for another database"), "{error}");
         assert!(other.values().await.is_empty());
-        other.script(&lenient).await.unwrap();
         project.script(&script).await.unwrap();
     }
 }

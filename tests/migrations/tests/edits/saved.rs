@@ -216,7 +216,6 @@ async fn the_review_of_the_guide_works() {
             &book.replace("author: Option<String>", "#[dd(default = 0)] stock: u32"),
         );
         for (file, text) in [
-            ("Cargo.toml", "[package.metadata.doudou]\nedition = \"2027\"".to_owned()),
             (".env", "DB_PREFIX=shop_\nDATABASE_URL=sqlite://dev.db?mode=rwc".to_owned()),
             (".env.prod.local", format!("DATABASE_URL={}", project.url)),
             (".env.staging.local", format!("DATABASE_URL={}", staging.url)),
@@ -274,6 +273,35 @@ async fn a_plan_follows_its_server_to_another_name() {
         let url = project.url.replace("127.0.0.1", "localhost");
         assert_ne!(url, project.url);
         project.run(&format!("{APPLY} --url {url}")).ended(0).prints("1 to create");
+    }
+}
+
+#[tokio::test]
+async fn a_plan_applies_under_another_mapping_only_if_its_sql_is_the_same() {
+    const TIME: &str = "at: Option<chrono::NaiveDateTime>";
+    const STATED: &str = r#"#[dd(type = "decimal(6,2)")] price: Option<rust_decimal::Decimal>"#;
+    const NARROW: &str = "wide-columns = false";
+    for (when_saved, when_applied) in [(NARROW, ""), ("", NARROW)] {
+        for mut project in Project::on(ALL_ENGINES).await {
+            // The plan has the lines of `Item`, and only a checksum of `Part`.
+            declare_two(&project, STATED, STATED);
+            project.run("sync").ended(0);
+            let mut save_and_apply = |fields: &str| {
+                project.set_metadata(when_saved);
+                declare_two(&project, fields, STATED);
+                project.run(SAVE).ended(0);
+                project.set_metadata(when_applied);
+                project.run(APPLY)
+            };
+            save_and_apply(&format!("{STATED}, n: Option<i32>")).ended(0).prints("1 to change");
+
+            let with_time = save_and_apply(&format!("{STATED}, n: Option<i32>, {TIME}"));
+            if project.engine == Engine::Postgres {
+                with_time.ended(0).prints("1 to change");
+            } else {
+                with_time.ended(1).prints("outdated");
+            }
+        }
     }
 }
 

@@ -215,7 +215,6 @@ async fn a_plan_names_the_values_that_follow_the_servers_zone() {
         let filled = |sql| format!("s: i64, #[dd(fill = {sql:?})] at: chrono::NaiveDateTime");
         declare(&project, &filled("from_unixtime(s)"));
         project.run("plan").ended(0).prints("`from_unixtime` converts times in the server's");
-        project.set_edition();
         project.run("sync --allow-drop").ended(1).prints("convert_tz");
         declare(&project, &filled("convert_tz(now(), @@time_zone, '+08:00')"));
         project.run("plan").ended(0).prints("'+08:00')` may shift its time twice");
@@ -334,8 +333,9 @@ async fn a_service_gets_another_zone_once_the_command_has_forgotten_its_own() {
         start("Asia/Tokyo").await.unwrap_err();
         project.run("forget --zone shop").ended(0).prints("forgot the time zone UTC of shop");
         project.run("forget --zone shop").ended(2).prints("no time zone is recorded");
-        // Only the URL declares the zone, and the records now look like those of an earlier release.
-        project.run("versions").ended(0).prints("shop 1.0.0").prints("rows of doudou 0.1.10");
+        // Only the URL declares the zone. But the service has had a record, so no row is of 0.1.10.
+        let versions = project.run("versions").ended(0).prints("shop 1.0.0");
+        assert!(!versions.err.contains("0.1.10"), "{versions:?}");
         start("Asia/Tokyo").await.unwrap();
         assert!(!project.run("plan").ended(0).err.contains("`shop`"), "{}", project.log);
         project.run("forget shop").ended(0).prints("the time zone Asia/Tokyo of shop");

@@ -3,7 +3,6 @@
 mod cases;
 mod catalogue;
 mod command;
-mod edition;
 mod effects;
 mod meanwhile;
 mod outside;

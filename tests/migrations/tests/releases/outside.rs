@@ -95,23 +95,22 @@ async fn a_start_keeps_partitions_that_were_made_by_hand() {
 }
 
 #[tokio::test]
-async fn with_the_edition_a_start_guesses_no_variant() {
+async fn a_start_guesses_no_variant() {
     on_all(async |shop| {
         shop.start("1.0", &item("sizes: serde_json::Value")).await.unwrap();
         shop.run("INSERT INTO item VALUES (1, '[1]')").await;
-        let error = release(&shop.url, "2.0", tables![Picky].with_edition()).await.unwrap_err();
+        let error = release(&shop.url, "2.0", tables![Picky]).await.unwrap_err();
         assert!(error.to_string().contains("need a variant"), "{error}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn with_the_edition_a_wider_field_is_taken_for_a_forgotten_rename() {
+async fn a_wider_field_is_taken_for_a_forgotten_rename() {
     on_all(async |shop| {
         shop.start("1.0", &item("level: i8, sizes: serde_json::Value")).await.unwrap();
-        let error = release(&shop.url, "2.0", tables![Picky].with_edition()).await.unwrap_err();
+        let error = release(&shop.url, "2.0", tables![Picky]).await.unwrap_err();
         assert!(error.to_string().contains(r#"rename_from = "level""#), "{error}");
-        release(&shop.url, "2.0", tables![Picky]).await.unwrap();
     })
     .await;
 }

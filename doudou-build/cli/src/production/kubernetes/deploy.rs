@@ -121,7 +121,7 @@ fn prepare_release<'a>(
         release.keep_image();
     }
     let keep_command = format!("{} --keep-image", command(&arguments.manifest));
-    release.check_image(&keep_command).or_else(|failure| service.refuse_or_warn(failure))?;
+    release.check_image(&keep_command)?;
 
     let workload = release.manifest.workload();
     for image in workload::images(workload) {

@@ -37,7 +37,7 @@ pub(super) fn check(
     new: &Manifest,
 ) -> Result<()> {
     let Some(running) = &new.live.other else { return Ok(()) };
-    check_edits(table, service, kind, new).or_else(|failure| service.refuse_or_warn(failure))?;
+    check_edits(table, service, kind, new)?;
     for scaler in new.own_kubectl().list("horizontalpodautoscalers", "") {
         let target = &scaler["spec"]["scaleTargetRef"];
         if target["kind"] == running["kind"]

@@ -40,8 +40,6 @@ pub struct Bindings {
     pub(crate) has_logins: bool,
     /// Whether the package also needs the tables of topics.
     pub(crate) has_topics: bool,
-    /// Whether the package has the edition.
-    pub(crate) has_edition: bool,
     /// Whether the package forbids a lint of rustdoc.
     pub(crate) forbids_doc_lints: bool,
     /// The patterns of the tables that another program owns.
@@ -171,7 +169,6 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         has_jobs: manifest::has_jobs(domain),
         has_logins: manifest::has_logins(domain),
         has_topics: manifest::has_topics(domain),
-        has_edition: manifest::has_edition(domain),
         forbids_doc_lints: manifest::forbids_doc_lints(domain),
         external_tables: manifest::external_tables(domain),
         tables,

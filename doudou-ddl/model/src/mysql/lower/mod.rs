@@ -50,8 +50,19 @@ pub fn type_of(table: &declared::Table, column: &declared::Column) -> super::mod
     column.ty
 }
 
+/// Returns the type that a field has with `wide-columns = false`, if that differs from its type in
+/// `table`.
+#[must_use]
+pub fn narrow_type(
+    table: &declared::Table,
+    column: &declared::Column,
+) -> Option<super::model::ColumnType> {
+    let (narrow, _) = column::column(column, Mapping::Narrow, Place::table(0), &mut Vec::new());
+    if narrow.ty == type_of(table, column) { None } else { Some(narrow.ty) }
+}
+
 fn mapping(table: &declared::Table) -> Mapping {
-    if table.has_wide_columns { Mapping::Wide } else { Mapping::Narrow }
+    if table.has_wide_columns() { Mapping::Wide } else { Mapping::Narrow }
 }
 
 /// Returns each table with the findings about the parts that could not be converted.

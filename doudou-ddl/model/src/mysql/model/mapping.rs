@@ -5,9 +5,9 @@ use super::ColumnType;
 /// The default column types of times and decimals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mapping {
-    /// Whole seconds, instants from 1970 to 2038, and decimals up to 9999.99.
+    /// `wide-columns = false`: whole seconds, instants from 1970 to 2038, and decimals up to 9999.99.
     Narrow,
-    /// The types of `wide-columns = true`.
+    /// The default: microseconds, years up to 9999, and decimals with 18 digits.
     Wide,
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn table(table: &Table, server: &Server, mapping: Mapping) -> declare
         collation,
         row_format: options.row_format.clone(),
         options: if other_options.is_empty() { None } else { Some(other_options.join(" ")) },
-        has_wide_columns: mapping == Mapping::Wide,
+        wide_columns: Some(mapping == Mapping::Wide),
         ..declared::Table::default()
     };
     omit_index_names(&mut declared);

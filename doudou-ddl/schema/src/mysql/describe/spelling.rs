@@ -39,7 +39,7 @@ impl Comparison<'_> {
         }
         self.indexes(&mut table, fresh);
         self.foreign_keys(&mut table, fresh);
-        let mapping = if fresh.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
+        let mapping = if fresh.has_wide_columns() { Mapping::Wide } else { Mapping::Narrow };
         table.columns = fresh.columns.iter().map(|column| self.column(column, mapping)).collect();
         self.checks(&mut table, fresh);
         table

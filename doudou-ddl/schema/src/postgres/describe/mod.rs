@@ -187,7 +187,7 @@ impl Describe<'_> {
             charset: declared.charset.clone(),
             collation: declared.collation.clone(),
             row_format: declared.row_format.clone(),
-            has_wide_columns: declared.has_wide_columns,
+            wide_columns: declared.wide_columns,
             distributes_tenants: declared.distributes_tenants,
             ..described
         };

@@ -131,8 +131,7 @@ impl<'a> TableDiff<'a> {
 
         let resemblance = match suspicion.likeness {
             Likeness::Same => "the same type",
-            Likeness::Similar if self.situation.has_edition => "a similar type",
-            Likeness::Similar => return None,
+            Likeness::Similar => "a similar type",
         };
         let old = match suspicion.partner {
             Some(old) => format!("`{old}`"),

@@ -120,8 +120,6 @@ pub(crate) struct Situation<'a> {
     pub(crate) filled: &'a BTreeSet<(TableKey, String)>,
     /// The columns that have no field, and stay as they are, in the same form.
     pub(crate) kept: &'a BTreeSet<(TableKey, String)>,
-    /// Whether the package of the structs has the edition.
-    pub(crate) has_edition: bool,
     /// Tells whether another program owns the table with this key.
     pub(crate) is_external: &'a (dyn Fn(&TableKey) -> bool + Sync),
 }

@@ -6,27 +6,6 @@ use crate::release::model::finding::Finding;
 use crate::release::model::likeness::Renames;
 use crate::release::model::removal::Removal;
 
-/// Finds the drops that are allowed only by a name that allows a column's drop too.
-pub(super) async fn ambiguous(Review { release, pass, .. }: Review<'_>) -> Findings {
-    let naming = pass.survey.naming();
-    let mut findings = Vec::new();
-    for (table, change) in pass.plan.changes_by_table() {
-        let [short, full] = change.paths(table);
-        let [_, part_with_kind] = change.parts();
-        if change.has_namesake
-            && change.is_permitted
-            && !release.names_drop(naming, &naming.parse(table), &part_with_kind)
-        {
-            findings.push(Finding::of_sync(format!(
-                "`--allow-drop={short}` names both a column and the {}; write `{full}` for that",
-                change.object()
-            )));
-        }
-    }
-    findings.dedup();
-    Ok(findings)
-}
-
 /// Finds the undeclared collations that end without a permission.
 pub(super) async fn collations(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();

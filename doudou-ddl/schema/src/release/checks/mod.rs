@@ -11,6 +11,7 @@ mod hidden_code;
 mod letter_case;
 mod logins;
 mod lookalikes;
+mod narrow;
 mod planner;
 mod prefix;
 mod references;
@@ -68,49 +69,22 @@ enum Test {
     PlanOr(Query, Prediction),
 }
 
-/// The level of a check's findings, which may depend on whether the package of the structs has the
-/// edition. `None` turns the check off.
-#[derive(Clone, Copy)]
-struct Levels {
-    without_edition: Option<Level>,
-    with_edition: Option<Level>,
-}
-
-impl Levels {
-    /// Returns levels that don't depend on the edition.
-    const fn always(level: Option<Level>) -> Self {
-        Self { without_edition: level, with_edition: level }
-    }
-
-    /// Returns the text for a cell of the manual's table.
-    fn describe(self) -> String {
-        let without_edition = self.without_edition.map_or("none", Level::name);
-        let with_edition = self.with_edition.map_or("none", Level::name);
-        if self.without_edition == self.with_edition {
-            with_edition.to_owned()
-        } else {
-            format!("{without_edition}; with the edition, {with_edition}")
-        }
-    }
-}
-
 /// A row of the table of checks.
 struct Check {
     name: &'static str,
     /// The line in the manual.
     finds: &'static str,
-    /// The levels in `doudou ddl sync`.
-    command: Levels,
-    /// The levels in a program's own sync.
-    service: Levels,
+    /// The level of its findings in `doudou ddl sync`. `None` turns the check off.
+    command: Option<Level>,
+    /// The same in a program's own sync.
+    service: Option<Level>,
     test: Test,
 }
 
 impl Check {
     /// Returns the level of the check's findings in this sync, or `None` if the check is off.
     fn level(&self, release: &Release) -> Option<Level> {
-        let levels = if release.role == Role::Command { self.command } else { self.service };
-        if release.settings.has_edition { levels.with_edition } else { levels.without_edition }
+        if release.role == Role::Command { self.command } else { self.service }
     }
 
     /// Gives the findings of this check its name and their level.
@@ -191,8 +165,8 @@ pub fn checks_table() -> String {
         "| Check | Finds | Command | Service | `doudou diff` |\n|---|---|---|---|---|\n".to_owned();
     for check in CHECKS {
         let Check { name, finds, .. } = check;
-        let command = check.command.describe();
-        let service = check.service.describe();
+        let command = check.command.map_or("none", Level::name);
+        let service = check.service.map_or("none", Level::name);
         let diff = if check.prediction().is_some() { "yes" } else { "no" };
         let _ = writeln!(table, "| `{name}` | {finds} | {command} | {service} | {diff} |");
     }

@@ -1,11 +1,9 @@
-//! Lists the checks in the order in which they run, each with its level by role and edition.
-//!
-//! The edition is released, so a new check is at most a warning, unless the sync would otherwise
-//! give a wrong result.
+//! Lists the checks in the order in which they run, each with its level by role.
 
 use super::{
-    Check, Levels, Phase, Test, clocks, drops, external, firing, hidden_code, letter_case, logins,
-    lookalikes, planner, prefix, references, sources, unreadable, values, variants, verdicts,
+    Check, Phase, Test, clocks, drops, external, firing, hidden_code, letter_case, logins,
+    lookalikes, narrow, planner, prefix, references, sources, unreadable, values, variants,
+    verdicts,
 };
 use crate::release::model::finding::Level;
 
@@ -21,13 +19,20 @@ const UNREADABLE_ZERO: &str = "unreadable-zero";
 /// The checks whose findings the command always prints to standard error, where scripts read them.
 pub const ON_STANDARD_ERROR: [&str; 3] = [FORGOTTEN_PREFIX, UNREADABLE_ZERO, PLANNER];
 
-const OFF: Levels = Levels::always(None);
-const NOTE: Levels = Levels::always(Some(Level::Note));
-const WARNING: Levels = Levels::always(Some(Level::Warning));
-const REFUSAL: Levels = Levels::always(Some(Level::Refusal));
-const ERROR: Levels = Levels::always(Some(Level::Error));
+const OFF: Option<Level> = None;
+const NOTE: Option<Level> = Some(Level::Note);
+const WARNING: Option<Level> = Some(Level::Warning);
+const REFUSAL: Option<Level> = Some(Level::Refusal);
+const ERROR: Option<Level> = Some(Level::Error);
 
 pub(super) const CHECKS: &[Check] = &[
+    Check {
+        name: "narrow-column",
+        finds: "A column with the type of `wide-columns = false`, if the manifest has no `wide-columns` line and the field states no type.",
+        command: ERROR,
+        service: ERROR,
+        test: Test::Database(Phase::Survey, |review| Box::pin(narrow::undecided(review))),
+    },
     Check {
         name: "unsafe-change",
         finds: "A change that would break an active version or lose its data, or a struct that can't work with an external table.",
@@ -94,16 +99,9 @@ pub(super) const CHECKS: &[Check] = &[
     Check {
         name: FORGOTTEN_PREFIX,
         finds: "A new table that exists already with `DB_PREFIX`.",
-        command: Levels { without_edition: Some(Level::Warning), with_edition: Some(Level::Error) },
+        command: ERROR,
         service: OFF,
         test: Test::Database(Phase::Plan, |review| Box::pin(prefix::forgotten(review))),
-    },
-    Check {
-        name: "ambiguous-drop",
-        finds: "A name in `--allow-drop` that stands for both a column and an index.",
-        command: WARNING,
-        service: OFF,
-        test: Test::Database(Phase::Plan, |review| Box::pin(drops::ambiguous(review))),
     },
     Check {
         name: "lost-collation",
@@ -171,28 +169,22 @@ pub(super) const CHECKS: &[Check] = &[
     Check {
         name: "missing-variant",
         finds: "A new enum column without a `default` or a `fill`, in a table with rows.",
-        command: Levels { without_edition: None, with_edition: Some(Level::Refusal) },
-        service: Levels { without_edition: None, with_edition: Some(Level::Refusal) },
+        command: REFUSAL,
+        service: REFUSAL,
         test: Test::PlanOr(|review| Box::pin(variants::for_rows(review)), variants::predict),
     },
     Check {
         name: "missing-variant-elsewhere",
         finds: "The same in an empty table, because another database may have rows.",
-        command: Levels { without_edition: None, with_edition: Some(Level::Warning) },
-        service: Levels { without_edition: None, with_edition: Some(Level::Warning) },
+        command: WARNING,
+        service: WARNING,
         test: Test::Database(Phase::Plan, |review| Box::pin(variants::in_empty_tables(review))),
     },
     Check {
         name: "wrong-zone",
         finds: "A `fill` that converts Unix times in another zone than the declared one.",
-        command: Levels {
-            without_edition: Some(Level::Warning),
-            with_edition: Some(Level::Refusal),
-        },
-        service: Levels {
-            without_edition: Some(Level::Warning),
-            with_edition: Some(Level::Refusal),
-        },
+        command: REFUSAL,
+        service: REFUSAL,
         test: Test::Database(Phase::Plan, |review| Box::pin(clocks::wrong_zone(review))),
     },
     Check {

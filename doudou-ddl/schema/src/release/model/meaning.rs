@@ -133,7 +133,7 @@ pub(crate) fn of_table(table: &Table) -> String {
         foreign_keys: _,
         checks: _,
         exclusions: _,
-        has_wide_columns: _,
+        wide_columns: _,
         // Irrelevant here, because views are never passed to a sync.
         is_view: _,
         // These attributes only document the table or tune its storage, so they aren't recorded.

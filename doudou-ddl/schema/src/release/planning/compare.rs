@@ -31,18 +31,18 @@ pub struct Comparison {
 /// assuming that the old version is still running. The verdicts call that version `old_name`.
 #[must_use]
 pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<Difference> {
-    compare_with(kind, old, old_name, new, None).differences
+    compare_with(kind, old, old_name, new, BTreeSet::new()).differences
 }
 
-/// Like [`compare`], with the findings. With `edition`, which has the table and the column of each
-/// numbered enum of `new`, it applies the edition's rules as for tables that have rows.
+/// Like [`compare`], with the findings for tables that have rows. `numbered_enums` has the table and
+/// the column of each numbered enum of `new`.
 #[must_use]
 pub fn compare_with(
     kind: Kind,
     old: &[Table],
     old_name: &str,
     new: &[Table],
-    edition: Option<&BTreeSet<(String, String)>>,
+    numbered_enums: BTreeSet<(String, String)>,
 ) -> Comparison {
     // Without a server, only equal names are known to mean the same table.
     let naming = Naming::flat(Case::Sensitive);
@@ -74,17 +74,12 @@ pub fn compare_with(
         late: &Late::default(),
         filled: &BTreeSet::new(),
         kept: &BTreeSet::new(),
-        has_edition: edition.is_some(),
         is_external: &|_| false,
     });
     note_comments_and_storage(&facts, &mut bridge);
 
     // The checks take their levels from a sync's role and settings.
-    let settings = Settings {
-        has_edition: edition.is_some(),
-        numbered_enums: edition.cloned().unwrap_or_default(),
-        ..Settings::default()
-    };
+    let settings = Settings { numbered_enums, ..Settings::default() };
     let release = Release::new(Vec::new(), Options::default(), Role::Recorded, version)
         .with_settings(settings);
     let survey = Survey { facts, bridge, has_started: false };

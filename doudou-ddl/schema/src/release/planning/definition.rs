@@ -22,9 +22,15 @@ macro_rules! attributes {
 pub(crate) fn definition(table: &Table) -> Vec<String> {
     let options = attributes!(table: Table,
         renamed_from earlier_names comment partition_by partition_of inherits is_unlogged engine
-        charset collation row_format options has_wide_columns distributes_tenants is_view;
-        except name namespace columns primary_key indexes foreign_keys checks exclusions);
-    let options = format!("name `{}`{options}", table.full_name());
+        charset collation row_format options;
+        except name namespace columns primary_key indexes foreign_keys checks exclusions
+        wide_columns distributes_tenants is_view);
+    let flags = [
+        table.wide_columns.attribute("has_wide_columns"),
+        table.distributes_tenants.attribute("distributes_tenants"),
+        table.is_view.attribute("is_view"),
+    ];
+    let options = format!("name `{}`{options}{}", table.full_name(), flags.concat());
     let rules: BTreeSet<_> = Rule::all(table).map(rule).collect();
     table.columns.iter().map(column).chain(rules).chain([options]).collect()
 }

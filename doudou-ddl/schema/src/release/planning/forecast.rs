@@ -49,12 +49,6 @@ impl Forecast {
         self.whole.kept.iter().any(|other| is_its(&other.table) && other.reason == kept.reason)
             || !self.changes.iter().any(|(table, _)| is_its(table))
     }
-
-    /// Whether a later change drops or renames anything.
-    #[must_use]
-    pub fn drops_or_renames(&self) -> bool {
-        self.whole.drops_or_renames()
-    }
 }
 
 impl Release {

@@ -11,7 +11,6 @@ mod successors;
 pub(crate) mod undone;
 mod unmanaged;
 mod unmanaged_drops;
-mod widening;
 
 use crate::Connection;
 use crate::Program;
@@ -169,10 +168,9 @@ impl Release {
         if self.names_drop(naming, table, &part_with_kind) {
             return true;
         }
-        // If an index has the name of a column, then with the edition `book.isbn` means only the
-        // column. The index must be named as `book.index:isbn`.
-        let needs_kind = change.has_namesake && self.settings.has_edition;
-        !needs_kind && self.names_drop(naming, table, &part_without_kind)
+        // If an index has the name of a column, `book.isbn` means only the column. The index must be
+        // named as `book.index:isbn`.
+        !change.has_namesake && self.names_drop(naming, table, &part_without_kind)
     }
 
     /// Returns the names in [`allowed_drops`](super::Settings::allowed_drops) that concern nothing in this pass or after it.

@@ -61,7 +61,6 @@ pub(crate) async fn review(
         .collect();
 
     let has_records = survey.facts.records.has_versions || release.settings.begins_records;
-    let has_edition = release.settings.has_edition;
     for changed_table in dropping {
         // The changes are copied, because the loop below edits one while it looks at the others.
         let all: Vec<_> = changed_table.changes(plan).cloned().collect();
@@ -69,7 +68,7 @@ pub(crate) async fn review(
         let actual = existing.get(&changed_table.key).copied().cloned().unwrap_or_default();
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
-        let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
+        let origins = Origins { survey, actual, planned, all: &all, has_records };
         let keeps_all_rules = only_ends_renames(survey, actual, planned);
 
         for &at in &changed_table.statement_indexes {
@@ -132,7 +131,6 @@ struct Origins<'a> {
     all: &'a [Change],
     /// Whether the database has records, or gets them with this sync.
     has_records: bool,
-    has_edition: bool,
 }
 
 impl Origins<'_> {
@@ -333,11 +331,11 @@ impl Origins<'_> {
         // Without records, the name is the only evidence.
         let has_default_name = is_default_name(name, rule, self.actual);
         if !self.has_records {
-            // With the edition, a name doesn't prove that a struct has declared a unique index.
+            // A name doesn't prove that a struct has declared a unique index.
             let is_unique =
                 matches!(change.object, Object::Index(_)) && !change.lost_constraints.is_empty();
             let loses_column = rule.is_some_and(|rule| self.drops_column_of(rule));
-            let needs_proof = self.has_edition && is_unique && !loses_column;
+            let needs_proof = is_unique && !loses_column;
             return (is_recreated || has_default_name) && !needs_proof;
         }
 

@@ -20,6 +20,9 @@ use crate::{Connection, Program};
 /// The value of the column `kind`.
 const ZONE: &str = "zone";
 
+/// The `kind` of a row whose `state` names a service that has had a record until `forget --zone`.
+const HAD_ZONE: &str = "had_zone";
+
 /// The program that compares its zone with the records.
 #[derive(Debug, Clone, Copy)]
 pub struct Caller<'a> {
@@ -29,8 +32,6 @@ pub struct Caller<'a> {
     pub prefix: &'a str,
     /// Its structs. A command needs none.
     pub tables: &'a [Table],
-    /// Whether its package has the edition.
-    pub has_edition: bool,
 }
 
 /// The zone of a service with one table prefix.
@@ -88,16 +89,16 @@ pub async fn compare(
     let mut comparison = Comparison::default();
     let Some(declaration) = target.declaration() else { return Ok(comparison) };
     let zone = &target.zone().unwrap_or(Zone::UTC);
-    let Caller { service, prefix, tables, has_edition } = caller;
+    let Caller { service, prefix, tables } = caller;
     let wanted = Record { service: service.into(), prefix: prefix.into(), zone: zone.label() };
     let is_service = !service.is_empty();
     // A command reads the records only to warn, and a warning must not stop it.
     let if_locked = if is_service { IfLocked::Wait } else { IfLocked::Skip };
 
     // doudou 0.1.10 ignored a zone in the URL's parameters, and stored UTC. So if only they declare
-    // another zone, the rows of a service without a record may be in either.
+    // another zone, the rows of a service that has never had a record may be in either.
     let is_utc = zone.is_utc() && !connection.converts_times();
-    let once_ignored = if has_edition || is_utc { None } else { declaration.only_parameters() };
+    let once_ignored = if is_utc { None } else { declaration.only_parameters() };
 
     // A service records its zone before it counts as started. So the zones are read last, or else a
     // service that starts meanwhile would seem to have run without a record.
@@ -275,13 +276,28 @@ pub(super) async fn forget(
     Ok(labels)
 }
 
+/// Notes that a service has had a record. Otherwise, its versions would look like those of 0.1.10.
+pub(super) async fn note_forgotten(
+    connection: &mut Connection,
+    service: &str,
+) -> Result<(), Error> {
+    let name = format!("doudou_{HAD_ZONE}_{}", fingerprint(&[service]));
+    let state = connection.dialect().string(service);
+    let sql = format!(
+        "DELETE FROM {STEPS} WHERE name = '{name}'; \
+         INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{HAD_ZONE}', {state})"
+    );
+    store::write(connection, sql).await
+}
+
 async fn read(connection: &mut Connection, if_locked: IfLocked) -> Result<Vec<Record>, Error> {
     let query = format!("SELECT state FROM {STEPS} WHERE kind = '{ZONE}' ORDER BY name");
     let states = query_values(connection, STEPS, &query, if_locked).await?;
     Ok(states.iter().filter_map(|state| serde_json::from_str(state).ok()).collect())
 }
 
-/// Returns the names of the services of which a version has completed a startup.
+/// Returns the names of the services of which a version has completed a startup, except for those
+/// whose record was forgotten.
 async fn started_services(
     connection: &mut Connection,
     if_locked: IfLocked,
@@ -290,7 +306,12 @@ async fn started_services(
         "SELECT DISTINCT service FROM {VERSIONS} WHERE has_started = 1 AND service <> '' \
          AND name NOT IN ('{READER}', '{UNRECORDED}') ORDER BY service"
     );
-    query_values(connection, VERSIONS, &query, if_locked).await
+    let mut services = query_values(connection, VERSIONS, &query, if_locked).await?;
+
+    let query = format!("SELECT state FROM {STEPS} WHERE kind = '{HAD_ZONE}'");
+    let forgotten = query_values(connection, STEPS, &query, if_locked).await?;
+    services.retain(|service| !forgotten.contains(service));
+    Ok(services)
 }
 
 /// Returns the versions of a service that have completed a startup.

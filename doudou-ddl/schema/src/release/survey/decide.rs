@@ -94,7 +94,6 @@ impl Release {
             late: &self.learned.late,
             filled: &self.learned.filled,
             kept: &self.kept_columns,
-            has_edition: self.settings.has_edition,
             is_external: &|table| self.is_external(&facts.naming, table),
         });
         self.leave_external(facts, &mut bridge);

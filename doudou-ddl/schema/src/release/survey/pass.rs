@@ -3,7 +3,6 @@
 use super::Survey;
 use crate::plan::{Allow, Plan, refused};
 use crate::release::model::finding::Finding;
-use crate::release::model::transition::{Action, Task};
 
 /// One planned round of a sync: its decisions and its SQL statements.
 #[derive(Debug)]
@@ -51,26 +50,5 @@ impl Pass {
     #[must_use]
     pub fn is_refused(&self) -> bool {
         self.has_refusals() || !refused(&self.plan, &self.allow).is_empty()
-    }
-
-    /// Whether the pass, or the work on triggers and views that follows it, drops or renames anything.
-    #[must_use]
-    pub fn drops_or_renames(&self) -> bool {
-        let is_part_of_drop_or_rename = |task: &Task| match task.action {
-            Action::Fill(_)
-            | Action::RepairFill { .. }
-            | Action::RepairTwins { .. }
-            | Action::Forget => false,
-            Action::Copy
-            | Action::Prove(_)
-            | Action::Alias
-            | Action::ReplaceAlias
-            | Action::DropAlias
-            | Action::Abandon
-            | Action::Close
-            | Action::Detach => true,
-        };
-        self.plan.drops_or_renames()
-            || self.survey.bridge.tasks.iter().any(is_part_of_drop_or_rename)
     }
 }

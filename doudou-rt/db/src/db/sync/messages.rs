@@ -99,8 +99,6 @@ pub(super) enum Restraint {
     Production(String),
     /// The database accepts only saved plans.
     Protected { prefix: String },
-    /// A change drops or renames something, and there is this sign that another database is meant.
-    Conflict(String),
 }
 
 impl fmt::Display for Restraint {
@@ -112,7 +110,6 @@ impl fmt::Display for Restraint {
                  production; connect to a database of your own"
             ),
             Self::Protected { prefix } => f.write_str(&protection::refusal(&[], prefix)),
-            Self::Conflict(conflict) => write!(f, "nothing is dropped or renamed: {conflict}"),
         }
     }
 }

@@ -110,21 +110,6 @@ impl Sync {
         self.next_due = delays.into_iter().min();
     }
 
-    /// Fails if the version can't start with this pass, and logs the pass's warnings.
-    ///
-    /// If the settings suggest that another database is meant, a pass that drops or renames
-    /// something turns the sync into a mere check.
-    fn review(&mut self, pass: &Pass, options: &Options) -> Result<()> {
-        if let Some(conflict) = options.conflict.as_deref()
-            && self.release.settings().mode == Mode::Apply
-            && pass.plan.drops_or_renames()
-        {
-            self.release.only_check();
-            self.restraint = Some(Restraint::Conflict(conflict.to_owned()));
-        }
-        messages::review(pass, &self.release, self.restraint.as_ref(), options)
-    }
-
     /// Removes the steps that have run already. Fails if this sync can't run the others.
     fn retain_pending_steps(
         &self,
@@ -200,23 +185,14 @@ impl Db {
             SyncMode::Check => Mode::Check,
             SyncMode::Off => Mode::Off,
         };
-        // Finishing a rename drops the old name, which must not happen in the wrong database.
-        let finishes_renames = if options.conflict.is_some() {
-            Some(false)
-        } else if options.finish_renames {
-            Some(true)
-        } else {
-            None
-        };
         // In the database of a test, all tables are the program's own.
         let external_patterns = if options.is_scratch { &[] } else { tables.external_patterns };
         let settings = Settings {
             mode,
-            finishes_renames,
+            finishes_renames: options.finish_renames,
             blocking_rows: if role == Role::Recorded { Some(options.blocking_rows) } else { None },
             replicas: options.backfill_replicas.clone(),
             external_tables: external_patterns.iter().map(|&pattern| pattern.to_owned()).collect(),
-            has_edition: tables.has_edition(),
             numbered_enums: numbered_enums(tables, &declared),
             ..Settings::default()
         };
@@ -240,10 +216,7 @@ impl Db {
                 "call `sync` on the pool, outside any transaction".into(),
             ));
         }
-        // Without the edition, a conflict only prevents drops and renames.
-        if let Some(conflict) = options.conflict.as_deref()
-            && sync.tables.has_edition()
-        {
+        if let Some(conflict) = options.conflict.as_deref() {
             return Err(Error::Config(conflict.to_owned()));
         }
 
@@ -336,10 +309,7 @@ impl Db {
         let has_failed = result.is_err();
         let (mut connection, survey) = match result {
             Ok(migrated) => migrated,
-            Err(error) => match self.restart_despite(error, sync).await {
-                Ok(restarted) => restarted,
-                Err(error) => return Err(self.with_widening_advice(error, sync).await),
-            },
+            Err(error) => self.restart_despite(error, sync).await?,
         };
 
         self.check_placement(&mut connection, sync.release.tables()).await?;
@@ -410,7 +380,7 @@ impl Db {
                 doudou_text::log!(WARN, "{warning}");
             }
             let mut pass = prepared.map_err(failed)?;
-            sync.review(&pass, options)?;
+            messages::review(&pass, &sync.release, sync.restraint.as_ref(), options)?;
             sync.retain_pending_steps(&mut steps, &pass.survey, migration_lock)?;
             let applies = sync.release.settings().mode == Mode::Apply;
 
@@ -514,17 +484,6 @@ impl Db {
             "a change that this version can do without is tried again later: {error}"
         );
         Ok((connection, survey))
-    }
-
-    /// Adds to the error of a sync how to do without wider columns, if some are still to be widened.
-    async fn with_widening_advice(&self, error: Error, sync: &Sync) -> Error {
-        let Error::Schema(text) = error else { return error };
-        let Some((_, survey)) = self.survey_again(sync).await else { return Error::Schema(text) };
-
-        match sync.release.widening_advice(&survey, self.0.shared.options.target.kind()) {
-            Some(advice) => Error::Schema(format!("{text}\n{advice}")),
-            None => Error::Schema(text),
-        }
     }
 
     /// Compares the tables on a new connection, after a migration has failed. Returns `None` if

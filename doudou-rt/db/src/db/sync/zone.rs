@@ -24,7 +24,6 @@ impl Db {
             service: &sync.release.version().service,
             prefix: &options.prefix,
             tables: sync.release.tables(),
-            has_edition: sync.tables.has_edition(),
         };
         let comparison =
             zones::compare(connection, &options.target, caller).await.map_err(failed)?;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::definition::definition;
 use super::unmanaged_drops::is_helper;
 use crate::Connection;
-use crate::declared::{TableName, Type};
+use crate::declared::{Table, TableName, Type};
 use crate::lexer::{self, Syntax};
 use crate::naming::{Naming, TableKey};
 use crate::plan::blocking::row_beyond;
@@ -63,7 +63,7 @@ impl Release {
             tables: Snapshot::new(),
             is_begun: false,
         };
-        saved.structs = self.structs(&saved);
+        saved.structs = structs(&self.tables_with(self.has_wide_columns()), &saved);
         saved.tables = self.tables_of(connection, &saved).await?;
         Ok(saved)
     }
@@ -79,7 +79,9 @@ impl Release {
         allow: &[Allow],
     ) -> Result<Pass, Error> {
         self.options.has_former_statements = saved.revision == 0;
-        Error::unless_saved(self.changed_structs(saved))?;
+        let was_wide = self.was_saved_wide(saved);
+        let has_same_mapping = was_wide == self.has_wide_columns();
+        Error::unless_saved(changed_structs(&self.tables_with(was_wide), saved))?;
 
         // Read the tables and plan again, to compare the result with the saved plan.
         let mut tables = self.tables_of(connection, saved).await?;
@@ -117,7 +119,8 @@ impl Release {
         }
 
         // The SQL must be the saved one. Only a resumed run may need other statements to finish.
-        if !is_rest_of_plan && !saved.is_begun {
+        let is_resumed = saved.is_begun && has_same_mapping;
+        if !is_rest_of_plan && !is_resumed {
             let all_saved = [saved_sql, saved.later.clone()].concat();
             let all_new = [new_sql, later_sql].concat();
             differences.extend(differing_lines("", &all_saved, &all_new));
@@ -297,7 +300,8 @@ impl Release {
         let names = SavedNames::new(&connection.naming(), &self.tables, Some(saved));
         let mut tables =
             saved.changes.keys().map(|name| (name.clone(), Vec::new())).collect::<Snapshot>();
-        for table in self.describe(connection, &self.tables).await?.tables {
+        let as_saved = self.tables_with(self.was_saved_wide(saved));
+        for table in self.describe(connection, &as_saved).await?.tables {
             if let Some(lines) = tables.get_mut(&names.of(&table.full_name().to_string())) {
                 lines.extend(definition(&table));
             }
@@ -305,45 +309,64 @@ impl Release {
         Ok(tables)
     }
 
-    /// Lists the differences from the saved structs. Of an unaffected one, only a hash is known.
-    fn changed_structs(&self, saved: &SavedPlan) -> Vec<String> {
-        let mut before = saved.structs.clone();
-        let mut now = self.structs(saved);
-        let mut lines = Vec::new();
-
-        // Take the unaffected structs out, so that `compare` doesn't show their hashes.
-        let names: BTreeSet<String> = before.keys().chain(now.keys()).cloned().collect();
-        for name in names {
-            if saved.changes.contains_key(&name) {
-                continue;
-            }
-            let what = match (before.remove(&name), now.remove(&name)) {
-                (old, new) if old == new => continue,
-                (None, _) => "was added",
-                (_, None) => "was removed",
-                _ => "has changed",
-            };
-            lines.push(format!(
-                "+ struct `{name}`: it {what} since the plan was saved, as by a merge"
-            ));
-        }
-        [compare("struct", &before, &now), lines].concat()
+    fn has_wide_columns(&self) -> bool {
+        self.tables.iter().any(Table::has_wide_columns)
     }
 
-    /// Returns the definitions of the structs, with only a hash for those that `saved` doesn't affect.
-    fn structs(&self, saved: &SavedPlan) -> Snapshot {
-        let mut structs = Snapshot::new();
-        for table in &self.tables {
-            let name = table.full_name().to_string();
-            let mut lines = definition(table);
-            if !saved.changes.contains_key(&name) {
-                let checksum = fingerprint(&[&lines.concat()]);
-                lines = vec![format!("definition with the checksum {checksum}")];
-            }
-            structs.insert(name, lines);
-        }
-        structs
+    /// Whether a plan was saved with wide columns.
+    ///
+    /// That setting is part of the saved definitions and checksums, also where it changes no column,
+    /// as on PostgreSQL. So those are compared under the plan's setting, and only the SQL tells
+    /// whether another setting makes a difference.
+    fn was_saved_wide(&self, saved: &SavedPlan) -> bool {
+        let is_wide = self.has_wide_columns();
+        let changes = |is_wide: bool| changed_structs(&self.tables_with(is_wide), saved).len();
+        if changes(!is_wide) < changes(is_wide) { !is_wide } else { is_wide }
     }
+
+    /// Returns the structs as if their package had this value of `wide-columns`.
+    fn tables_with(&self, is_wide: bool) -> Vec<Table> {
+        let wide_columns = Some(is_wide);
+        self.tables.iter().map(|table| Table { wide_columns, ..table.clone() }).collect()
+    }
+}
+
+/// Lists the differences from the saved structs. Of an unaffected one, only a hash is known.
+fn changed_structs(tables: &[Table], saved: &SavedPlan) -> Vec<String> {
+    let mut before = saved.structs.clone();
+    let mut now = structs(tables, saved);
+    let mut lines = Vec::new();
+
+    // Take the unaffected structs out, so that `compare` doesn't show their hashes.
+    let names: BTreeSet<String> = before.keys().chain(now.keys()).cloned().collect();
+    for name in names {
+        if saved.changes.contains_key(&name) {
+            continue;
+        }
+        let what = match (before.remove(&name), now.remove(&name)) {
+            (old, new) if old == new => continue,
+            (None, _) => "was added",
+            (_, None) => "was removed",
+            _ => "has changed",
+        };
+        lines.push(format!("+ struct `{name}`: it {what} since the plan was saved, as by a merge"));
+    }
+    [compare("struct", &before, &now), lines].concat()
+}
+
+/// Returns the definitions of the structs, with only a hash for those that `saved` doesn't affect.
+fn structs(tables: &[Table], saved: &SavedPlan) -> Snapshot {
+    let mut structs = Snapshot::new();
+    for table in tables {
+        let name = table.full_name().to_string();
+        let mut lines = definition(table);
+        if !saved.changes.contains_key(&name) {
+            let checksum = fingerprint(&[&lines.concat()]);
+            lines = vec![format!("definition with the checksum {checksum}")];
+        }
+        structs.insert(name, lines);
+    }
+    structs
 }
 
 /// Whether a change that needs no permission only serves the reviewed ones, as the removal of a

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::env;
+use std::io::{self, Write as _};
 use std::process::Command;
 
 use doudou_db::{Db, Error};
@@ -174,7 +175,7 @@ fn database<'a>(log: &'a str, start: &str) -> Option<&'a str> {
 async fn random_settings_select_the_database_of_the_model() {
     if env::var_os(AS_SERVICE).is_some() {
         if let Err(Error::Config(refusal)) = Db::from_env().await {
-            eprintln!("refused: {refusal}");
+            writeln!(io::stderr(), "refused: {refusal}").unwrap();
         }
         return;
     }
@@ -242,10 +243,10 @@ fn only_a_sign_of_another_database_is_a_doubt() {
         let folder = Folder::new().with(".env", base).with(".env.prod", profile);
         for (flag, name) in [("--env prod", ""), ("", "prod")] {
             let variables = [("GDD_ENV", name), ("DATABASE_URL", url)];
-            let log =
-                folder.run(&format!("-v {flag} lock-status"), &variables).prints("connecting").err;
-            let warning = log.lines().find(|line| line.contains(" is used, from "));
-            let is_expected = warning.map_or(conflict.is_empty(), |line| {
+            let log = folder.run(&format!("-v {flag} lock-status"), &variables).err;
+            assert_eq!(log.contains("connecting"), conflict.is_empty(), "{profile}: {log}");
+            let refusal = log.lines().find(|line| line.contains(" is used, from "));
+            let is_expected = refusal.map_or(conflict.is_empty(), |line| {
                 !conflict.is_empty() && line.contains(conflict)
             });
             assert!(is_expected, "{profile}: {log}");

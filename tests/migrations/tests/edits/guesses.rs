@@ -49,7 +49,7 @@ pub(super) async fn all_are_named(
 
 #[tokio::test]
 async fn each_invented_value_is_named_with_and_without_records() {
-    let fields = "o: i32, a: i64, b: String, c: bool, d: Size, e: f64, f: Vec<u8>, \
+    let fields = "o: i32, a: i64, b: String, c: bool, d: u8, e: f64, f: Vec<u8>, \
                   g: rust_decimal::Decimal, h: uuid::Uuid";
     for first in ["sync", "sync --records"] {
         for mut project in Project::on(ALL_ENGINES).await {

@@ -202,6 +202,7 @@ async fn a_new_column_gets_the_same_default_as_a_new_row() {
 async fn a_plan_names_the_values_that_follow_the_servers_zone() {
     const KEPT: &str = "s: i64, t: Option<chrono::DateTime<chrono::Utc>>";
     for mut project in projects().await.into_iter().filter(|project| project.url.contains("loc=")) {
+        project.set_metadata("wide-columns = false");
         project.begin(KEPT, "INSERT INTO north_item VALUES (1, 1782878400, NULL)").await;
         declare(&project, "s: i64, #[dd(default = \"now()\")] t: chrono::DateTime<chrono::Utc>");
         project.run("plan").ended(0).prints("`t` from the server's clock");

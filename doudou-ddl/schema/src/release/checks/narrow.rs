@@ -4,20 +4,45 @@
 //! whether it wants that.
 
 use super::{Findings, Review};
-use crate::declared::Table;
+use crate::Kind;
+use crate::capacity::Capacity;
+use crate::declared::{Column, Table};
+use crate::release::Mode;
 use crate::release::facts::Facts;
 use crate::release::model::finding::Finding;
+use crate::release::records::store::Records;
 use crate::storage::Storage as _;
 
 /// Maximum number of columns in the message.
 const SHOWN: usize = 3;
 
-pub(super) async fn undecided(Review { pass, .. }: Review<'_>) -> Findings {
+pub(super) async fn undecided(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
     let facts = &pass.survey.facts;
+    let mut candidates = Vec::new();
+    for table in &facts.wanted {
+        let depends_on_mapping =
+            table.columns.iter().any(|field| narrow(facts.kind, field).is_some());
+        if table.wide_columns.is_none() && !table.is_view && depends_on_mapping {
+            candidates.push(table);
+        }
+    }
+
+    // A shallow survey hasn't read the tables. A program that syncs nothing has the ORM's own check.
+    let mut described =
+        Facts::new(facts.kind, facts.naming.clone(), Records::default(), Vec::new());
+    if facts.is_shallow && !candidates.is_empty() && release.settings.mode != Mode::Off {
+        let tables: Vec<Table> = candidates.iter().copied().cloned().collect();
+        described.set_actual(release.describe(connection, &tables).await?.tables);
+    }
+
     let mut columns = Vec::new();
-    for table in facts.wanted.iter().filter(|table| table.wide_columns.is_none() && !table.is_view)
-    {
-        columns.extend(narrow_fields(facts, table).into_iter().map(|field| (&table.name, field)));
+    for table in candidates {
+        let Some(actual) = facts.table_of(table).or(described.table_of(table)) else { continue };
+        for field in &table.columns {
+            if is_stored_narrow(facts.kind, field, actual) {
+                columns.push((&table.name, &field.name));
+            }
+        }
     }
 
     // One line cures them all, so one finding is enough.
@@ -35,21 +60,15 @@ pub(super) async fn undecided(Review { pass, .. }: Review<'_>) -> Findings {
     Ok(vec![Finding::of_table(first_table, text)])
 }
 
-/// Returns the names of the fields whose column has the type of `wide-columns = false`, where that
-/// differs from the default.
-fn narrow_fields<'a>(facts: &Facts, wide: &'a Table) -> Vec<&'a str> {
-    let Some(actual) = facts.table_of(wide) else { return Vec::new() };
-    let narrow = Table { wide_columns: Some(false), ..Table::default() };
-    let mut names = Vec::new();
-    for field in wide.columns.iter().filter(|field| field.sql_type.is_none()) {
-        let former = field.renamed_from.as_deref().and_then(|name| actual.column(name));
-        let Some(column) = actual.column(&field.name).or(former) else { continue };
-        let stored = facts.kind.capacity(wide, column);
-        if stored == facts.kind.capacity(&narrow, field)
-            && stored != facts.kind.capacity(wide, field)
-        {
-            names.push(&*field.name);
-        }
-    }
-    names
+/// Returns the capacity of a field with `wide-columns = false`, if that differs from the default.
+fn narrow(kind: Kind, field: &Column) -> Option<Capacity> {
+    let narrow = kind.capacity(&Table { wide_columns: Some(false), ..Table::default() }, field);
+    if narrow == kind.capacity(&Table::default(), field) { None } else { Some(narrow) }
+}
+
+/// Whether the column of a field, under its present or its former name, has the narrow type.
+fn is_stored_narrow(kind: Kind, field: &Column, actual: &Table) -> bool {
+    let former = field.renamed_from.as_deref().and_then(|name| actual.column(name));
+    let Some(column) = actual.column(&field.name).or(former) else { return false };
+    narrow(kind, field) == Some(kind.capacity(actual, column))
 }

@@ -66,8 +66,8 @@ pub mod syntax {
     };
     pub use crate::parse::{attribute_table, table_attributes};
     pub use crate::project::{
-        DeclarationsError, Lints, check_edition, declarations_of, dependency_features,
-        dependency_names, has_edition, is_edition_key, package_settings, service_of,
+        DeclarationsError, Lints, declarations_of, dependency_features, dependency_names,
+        package_settings, service_of,
     };
     pub use crate::source::{Prefetched, Sources, Unreadable};
     pub use crate::write::write_if_changed;

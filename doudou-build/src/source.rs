@@ -103,6 +103,19 @@ impl Sources {
         }
     }
 
+    /// Returns the span of a key of `[package.metadata.doudou]` in the manifest in `dir`.
+    pub fn setting(&mut self, dir: &Path, key: &str) -> Option<Span> {
+        let file = self.read(&dir.join("Cargo.toml")).ok()?;
+        let text = self.text(file);
+        // The search starts at the table, because `[package]` may have a key of the same name.
+        let table = text.find("metadata").unwrap_or(0);
+        let range = match text[table..].find(key) {
+            Some(offset) => table + offset..table + offset + key.len(),
+            None => 0..0,
+        };
+        Some(self.begin(file).part(range))
+    }
+
     /// Reads a file on any thread. Returns `None` after an error, which [`read`](Self::read) will
     /// report.
     pub fn prefetch(&self, path: &Path) -> Option<Prefetched> {

@@ -229,26 +229,6 @@ pub fn whole_document(service: &Service) -> String {
     crate::emit::document(&service, crate::OpenApiVersion::default())
 }
 
-/// Returns the methods that accept API keys without asking for a scope, and whether `Sessions` refuses
-/// a key with scopes there. It is empty if no method asks a key for a scope.
-pub fn unscoped_methods(service: &Service) -> (Vec<&str>, bool) {
-    let mut unscoped = Vec::new();
-    let mut has_scoped_method = false;
-    for method in service.methods.iter().filter(|method| method.accepts_keys()) {
-        if method.scopes.is_empty() {
-            unscoped.push(method.name.as_str());
-        } else {
-            has_scoped_method = true;
-        }
-    }
-    if !has_scoped_method {
-        unscoped.clear();
-    }
-
-    // Only the edition refuses such a key. Without it, the call passes with a warning.
-    (unscoped, service.has_edition)
-}
-
 /// Maps changes of the OpenAPI document to the source spans that caused them.
 pub fn locate_changes(service: &Service, changes: &[Change]) -> Vec<Diagnostic> {
     crate::compat::diagnostics(service, changes, "")

@@ -1,4 +1,4 @@
-//! The checks of input that depend on the edition or on an idempotency key.
+//! The checks of input that depend on a method's comments or on an idempotency key.
 
 use doudou_rt::codec::{Decoder, Fields, Shape, Slot};
 use tracing::Level;
@@ -15,8 +15,8 @@ fn assert_lines(log: &Log, expected: &[&str]) {
 }
 
 #[test]
-fn the_edition_refuses_different_values_for_one_parameter() {
-    static DECODER: Decoder = Decoder::new("remove").with_edition().keeping(&["page"]);
+fn different_values_for_one_parameter_are_refused() {
+    static DECODER: Decoder = Decoder::new("remove").keeping(&["page"]);
     static FIELDS: Fields = Fields::new(
         &[
             (&["id"], &Shape::Text),

@@ -7,17 +7,6 @@ use doudou_text::keep::KEEP;
 use super::{Diagnostic, Severity};
 use crate::source::Sources;
 
-/// The way in which a warning is silenced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum OptOut {
-    /// By a comment. The help doesn't say so, because the code is almost certainly wrong.
-    Unmentioned,
-    /// By a comment, which the help offers.
-    Offered,
-    /// Only by a comment that names it.
-    NeedsName,
-}
-
 /// The location of a comment that has no names.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct BareComment {
@@ -42,9 +31,7 @@ pub(super) fn apply(sources: &Sources, diagnostics: Vec<Diagnostic>) -> Vec<Diag
             if comments.iter().any(|comment| comment.has(subject(sources, &diagnostic))) {
                 continue;
             }
-            if diagnostic.opt_out != OptOut::NeedsName
-                && let Some(comment) = comments.iter().find(|comment| comment.is_bare())
-            {
+            if let Some(comment) = comments.iter().find(|comment| comment.is_bare()) {
                 let comment = BareComment { file: span.file, line: comment.line };
                 *warning_counts.entry(comment).or_default() += 1;
                 bare_comment = Some(comment);
@@ -58,7 +45,7 @@ pub(super) fn apply(sources: &Sources, diagnostics: Vec<Diagnostic>) -> Vec<Diag
         if bare_comment.is_some_and(|comment| warning_counts[&comment] == 1) {
             continue;
         }
-        if diagnostic.opt_out == OptOut::Offered || bare_comment.is_some() {
+        if diagnostic.offers_comment || bare_comment.is_some() {
             let comment = if bare_comment.is_some() || diagnostic.subject.is_some() {
                 format!("{KEEP} {}", subject(sources, &diagnostic))
             } else {

@@ -8,7 +8,6 @@ use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Element, Level, Renderer, Snippet};
 
-use self::keep::OptOut;
 use crate::source::Sources;
 pub(crate) use crate::source::Span;
 
@@ -49,8 +48,9 @@ pub struct Diagnostic {
     /// Whether this is a warning only because a released version accepted the mistake.
     #[doc(hidden)]
     pub is_tolerated: bool,
-    /// The effect of the comment `// doudou: keep` on this warning.
-    opt_out: OptOut,
+    /// Whether the help offers the comment `// doudou: keep`. It doesn't where the code is almost
+    /// certainly wrong.
+    offers_comment: bool,
     /// The name by which that comment refers to this warning.
     subject: Option<Box<str>>,
     /// Whether this warning becomes an error unless that comment covers it.
@@ -71,7 +71,7 @@ impl Diagnostic {
             secondary: None,
             help: None,
             is_tolerated: false,
-            opt_out: OptOut::Unmentioned,
+            offers_comment: false,
             subject: None,
             is_refused: false,
             foreign_macro: None,
@@ -96,22 +96,19 @@ impl Diagnostic {
 
     /// Adds the way to silence a warning to its help.
     pub(crate) fn unless_meant(self) -> Self {
-        Self { opt_out: OptOut::Offered, ..self }
+        Self { offers_comment: true, ..self }
     }
 
-    /// Lets only a comment with the warning's name silence it.
-    pub(crate) fn unless_named(self) -> Self {
-        Self { opt_out: OptOut::NeedsName, ..self }
+    /// Lets the comment `// doudou: keep` lift an error, and adds that to its help. The caller must
+    /// still generate code that compiles.
+    pub(crate) fn unless_kept(self) -> Self {
+        // Comments apply to warnings. Without a comment, `keep::apply` restores the severity.
+        Self { severity: Severity::Warning, is_refused: true, ..self.unless_meant() }
     }
 
     /// Sets the name that tells a warning from others on its line.
     pub(crate) fn about(self, subject: &str) -> Self {
         Self { subject: Some(subject.into()), ..self }
-    }
-
-    /// Makes a warning an error unless a comment covers it.
-    pub(crate) fn refused(self) -> Self {
-        Self { is_refused: true, ..self }
     }
 
     /// Lets `Builder::harmless_macro` with this name silence a warning.

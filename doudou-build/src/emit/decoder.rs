@@ -9,9 +9,6 @@ use crate::model::{BodyFormat, Method, Param, Place, Service, Type, TypeDef, gra
 /// Returns an expression for a method's `&'static Decoder`.
 pub(super) fn of(service: &Service, method: &Method) -> String {
     let mut calls = format!("::doudou_rt::codec::Decoder::new({:?})", method.name);
-    if service.has_edition {
-        calls += ".with_edition()";
-    }
     if service.is_lenient && method.params.iter().any(Param::converts_form) {
         calls += ".lenient()";
     }

@@ -50,7 +50,7 @@ fn push_routes(service: &Service, code: &mut Code) {
     code.push("\n/// The routes of the service, in the order of the trait.");
     code.push("pub const ROUTES: &[::doudou_rt::Route] = &[");
     for method in &service.methods {
-        lines!(code, "{},", route(service, method));
+        lines!(code, "{},", route(method));
     }
     code.push(
         "];
@@ -61,7 +61,7 @@ fn push_routes(service: &Service, code: &mut Code) {
 }
 
 /// Returns the expression for a method's entry in `ROUTES`.
-fn route(service: &Service, method: &Method) -> String {
+fn route(method: &Method) -> String {
     let name = &method.name;
     let verb = method.verb.as_str();
     let path = method.path.to_string();
@@ -73,9 +73,6 @@ fn route(service: &Service, method: &Method) -> String {
     }
     if !method.scopes.is_empty() {
         route.push_str(&format!(".scoped(&{:?})", method.scopes));
-    } else if service.has_edition && method.accepts_keys() {
-        // In the edition, an API key with scopes may call only methods that ask for a scope.
-        route.push_str(".refusing_scoped_keys()");
     }
     if method.anonymous {
         route.push_str(".or_anonymous()");

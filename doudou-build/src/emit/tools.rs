@@ -48,7 +48,7 @@ pub(super) fn service_function(service: &Service) -> String {
         "\n\n::doudou_rt::with_mcp! {{
             fn tools(&self) -> ::core::option::Option<{MODULE}::Tools> {{
                 const ROUTE: &::doudou_rt::Route = \
-                    &::doudou_rt::Route::new(\"mcp\", \"POST\", \"/mcp\").secured(&[{schemes}], &[]);
+                    &::doudou_rt::Route::mcp().secured(&[{schemes}], &[]);
                 const TOOLS: &[{MODULE}::Tool] = &[\n{tools}];
                 Some({MODULE}::Tools {{
                     service: {name:?},

@@ -23,7 +23,7 @@ use crate::error::{Error, copy_command};
 use crate::handover::{self, Entry};
 use crate::model::{ErrorDef, Service};
 use crate::parse::modules::{GeneratedFile, ModuleId, Modules};
-use crate::project::{Lints, Located, Locator, Manifest, check_edition, has_edition};
+use crate::project::{Lints, Located, Locator, Manifest};
 use crate::{cargo, check, parse};
 
 const DOCUMENT: &str = "openapi.json";
@@ -89,7 +89,6 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     for name in &settings.harmless_macros {
         modules.diagnostics.retain(|diagnostic| !diagnostic.is_of_macro(name));
     }
-    modules.diagnostics.extend(check_edition(&manifest.dir, &mut modules.sources));
     let mut products = None;
     if let Some(service) = &mut service {
         let Products { server, client, mock, .. } = settings.products;
@@ -161,7 +160,6 @@ fn parse_options(settings: &Settings, manifest: &Manifest) -> Result<parse::Opti
         server,
         client,
         omits_garde,
-        has_edition: has_edition(&manifest.dir),
         has_logins: manifest.features_of("doudou-rt").iter().any(|feature| feature == "logins"),
         missing_features,
         dependencies,

@@ -53,9 +53,6 @@ pub use types::{Integer, Type, TypeId, TypeRef};
 
 use crate::diagnostics::Span;
 
-/// The only edition of doudou.
-pub(crate) const EDITION: &str = "2027";
-
 /// A service: one trait, its methods, and the types that they use.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -110,8 +107,6 @@ pub struct Service {
     pub(crate) generated_types: std::collections::BTreeMap<String, MacroType>,
     /// Whether the server also takes gRPC calls.
     pub(crate) has_rpcs: bool,
-    /// Whether the package of the server has the edition.
-    pub(crate) has_edition: bool,
 }
 
 impl Service {

@@ -49,8 +49,6 @@ pub(crate) struct Options {
     pub(crate) client: bool,
     /// Whether the package of a server leaves the runtime's feature `garde` off.
     pub(crate) omits_garde: bool,
-    /// Whether the package has the edition.
-    pub(crate) has_edition: bool,
     /// Whether the package enables the runtime's feature `logins`.
     pub(crate) has_logins: bool,
     /// The crates whose types need a feature that the package doesn't enable, each with that feature.
@@ -146,7 +144,6 @@ fn assemble(
 ) -> Service {
     Service {
         has_rpcs: false,
-        has_edition: types.options.has_edition,
         name: ident_text(&item.ident),
         rust: String::new(),
         span: types.modules.span(root, item.ident.span()),

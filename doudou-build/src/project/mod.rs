@@ -1,7 +1,6 @@
 //! The user's project: the manifest, and the crate and module that a source file belongs to.
 
 mod declarations;
-mod edition;
 pub(crate) mod files;
 mod lints;
 mod locate;
@@ -10,7 +9,6 @@ mod script;
 mod toml;
 
 pub use declarations::{DeclarationsError, declarations_of, service_of};
-pub use edition::{check_edition, has_edition, is_edition_key};
 pub use lints::Lints;
 pub(crate) use locate::{Located, Locator};
 pub(crate) use manifest::{Manifest, Targets};

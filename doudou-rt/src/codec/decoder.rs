@@ -16,7 +16,6 @@ thread_local! {
 #[derive(Debug)]
 pub struct Decoder {
     pub(super) method: &'static str,
-    pub(super) has_edition: bool,
     pub(super) is_lenient: bool,
     pub(super) kept: &'static [&'static str],
     pub(super) files: &'static [&'static str],
@@ -40,21 +39,7 @@ impl Drop for Entered {
 impl Decoder {
     /// Creates the settings of the method with this name.
     pub const fn new(method: &'static str) -> Self {
-        Self {
-            method,
-            has_edition: false,
-            is_lenient: false,
-            kept: &[],
-            files: &[],
-            unread: &[],
-            body: None,
-        }
-    }
-
-    /// Applies the edition's rules, which refuse more ambiguous input.
-    #[must_use]
-    pub const fn with_edition(self) -> Self {
-        Self { has_edition: true, ..self }
+        Self { method, is_lenient: false, kept: &[], files: &[], unread: &[], body: None }
     }
 
     /// Lets a form that is converted to JSON separate the numbers of a list by commas.
@@ -102,11 +87,6 @@ impl Decoder {
             let _entered = self.enter();
             work.as_mut().poll(context)
         })
-    }
-
-    /// Whether this thread decodes for a method that has the edition.
-    pub(super) fn is_in_edition() -> bool {
-        Self::current().is_some_and(|decoder| decoder.has_edition)
     }
 
     pub(super) fn current() -> Option<&'static Self> {

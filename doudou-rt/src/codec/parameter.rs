@@ -287,7 +287,7 @@ pub fn query_without<T: DeserializeOwned>(
 ///
 /// # Errors
 ///
-/// 400 when it isn't UTF-8, and with the edition when several lines differ.
+/// 400 when it isn't UTF-8, or when several lines differ.
 pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
     let mut lines = headers.get_all(name).into_iter();
     let Some(value) = lines.next() else { return Ok(None) };

@@ -140,24 +140,17 @@ pub(super) fn unsafe_path(name: &str) {
     }
 }
 
-/// Reports a single value that was sent several times with different texts. Fails with the edition.
+/// Refuses a single value that was sent several times with different texts, unless a comment
+/// `// doudou: keep` exempts its name.
 #[cold]
 pub(super) fn repeated(place: Place, name: &str) -> Result<(), Rejection> {
-    if let Some(decoder) = Decoder::current()
-        && decoder.has_edition
-        && !decoder.kept.contains(&name)
-    {
+    if Decoder::current().is_some_and(|decoder| !decoder.kept.contains(&name)) {
         return Err(invalid(place, name, "it takes one value, but different ones were sent"));
     }
-    let problem = format_args!(
-        "got different values for the {place} `{name:.64}`, and used only one (a 400 in doudou's \
-         edition 2027); correct the caller"
-    );
-    report("repeated", name, problem);
     Ok(())
 }
 
-/// Like [`repeated`], but the lines of a list are no mistake of the caller: proxies add them.
+/// Like [`repeated`], but only warns of the lines of a list header, because proxies add them.
 #[cold]
 pub(super) fn repeated_header(name: &str) -> Result<(), Rejection> {
     const LISTS: &str = "accept accept-encoding accept-language baggage cache-control cookie \

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, SystemTime};
 
-use doudou_db::__private::warn_once;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -43,8 +42,7 @@ struct Detail {
     only_tenant: Option<String>,
     /// The tag of the account's table; see `owners`.
     table: Option<String>,
-    /// doudou 0.1.11 adds digests of unique values, and refuses a key if all are outdated. So the
-    /// ORM renames the member when it changes those values.
+    /// Stored keys have this member under either name. Only its entry for the password is read.
     #[serde(
         default,
         rename = "marks",
@@ -69,24 +67,15 @@ impl Digests {
 }
 
 impl ApiKey {
-    /// Handles a key that has scopes on a route that asks for none. With the edition it is refused,
-    /// and otherwise it passes with a warning.
+    /// Refuses a key that has scopes on a route that asks for none.
     pub(super) fn check_reach(&self, route: &Route) -> Result<()> {
-        if self.scopes.is_empty() || !route.scopes.is_empty() {
-            return Ok(());
+        // The endpoint of MCP is exempt, because the tool of a call has a route of its own.
+        if !self.scopes.is_empty() && route.scopes.is_empty() && !route.is_mcp {
+            return Err(Error::forbidden(
+                "the API key has scopes, and this method asks for none; use a key without scopes, \
+                 or give the method `#[scopes]`",
+            ));
         }
-        if route.refuses_scoped_keys {
-            return Err(Error::forbidden("the API key has scopes, and this method asks for none"));
-        }
-        if route.name == "mcp" {
-            // The tool of a call has a route of its own.
-            return Ok(());
-        }
-        warn_once(format!(
-            "an API key with scopes has passed `{}`, which asks for none; give that method \
-             `#[scopes]`, or set doudou's edition, which refuses such a key",
-            route.name
-        ));
         Ok(())
     }
 }
@@ -110,8 +99,8 @@ pub(super) fn tenant(row: &Row) -> Option<String> {
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns a new key for `#[security(api_key(header = …))]`. Only its digest is stored, so it
-    /// can't be shown again. It has the account's roles and these scopes. With the edition, a key
-    /// that has scopes passes only the methods that ask for one of them.
+    /// can't be shown again. It has the account's roles and these scopes. A key that has scopes
+    /// passes only the methods that ask for one of them.
     ///
     /// The longest lifetime, as with [`Duration::MAX`], is about 1,000 years.
     ///

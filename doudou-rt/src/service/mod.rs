@@ -95,8 +95,8 @@ pub struct Route {
     pub scopes: &'static [&'static str],
     /// Key-value pairs from `#[annotation(key = "…")]`, for use by layers.
     pub annotations: &'static [(&'static str, &'static str)],
-    /// Whether `Sessions` refuses an API key that has scopes, as it does with the edition.
-    pub(crate) refuses_scoped_keys: bool,
+    /// Whether this is the endpoint of MCP. A method may have the same name and path.
+    pub(crate) is_mcp: bool,
 }
 
 impl Route {
@@ -112,8 +112,14 @@ impl Route {
             roles: &[],
             scopes: &[],
             annotations: &[],
-            refuses_scoped_keys: false,
+            is_mcp: false,
         }
+    }
+
+    /// Creates the route of the MCP messages that call no tool.
+    #[doc(hidden)]
+    pub const fn mcp() -> Self {
+        Self { is_mcp: true, ..Self::new("mcp", "POST", "/mcp") }
     }
 
     /// Requires authentication by one of the schemes and, unless `roles` is empty, one of the
@@ -131,13 +137,6 @@ impl Route {
     #[must_use]
     pub const fn scoped(self, scopes: &'static [&'static str]) -> Self {
         Self { scopes, ..self }
-    }
-
-    /// Refuses the API keys that have scopes, because the route asks for none.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn refusing_scoped_keys(self) -> Self {
-        Self { refuses_scoped_keys: true, ..self }
     }
 
     /// Makes authentication optional.

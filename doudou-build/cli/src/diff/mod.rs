@@ -134,6 +134,10 @@ impl Side {
             (Self::Revision(revision), Some(folder)) => {
                 Declared::read(folder, service).map_err(|mut failure| {
                     failure.message = format!("at `{}`: {}", revision.name, failure.message);
+                    failure.help.get_or_insert_with(|| {
+                        "compare with a revision that builds, or with an OpenAPI document"
+                            .to_owned()
+                    });
                     failure
                 })?
             }
@@ -278,9 +282,6 @@ impl Tally {
         }
         self.name_wider_access(old, new, &breaking)?;
 
-        if let (Some(old), Some(new)) = (old.source, new.source) {
-            self.compare_editions(old, new);
-        }
         if let Some(source) = new.source {
             for change in answers::changes(old.document, source)? {
                 self.report(&change);
@@ -336,23 +337,6 @@ impl Tally {
             output::line(format_args!("{change} [wider access]"));
         }
         Ok(())
-    }
-
-    /// Names the methods that the edition closes to API keys with scopes, or no longer does.
-    fn compare_editions(&mut self, old: &Declared, new: &Declared) {
-        let (old_methods, old_refuses_keys) = tooling::unscoped_methods(&old.model);
-        let (new_methods, new_refuses_keys) = tooling::unscoped_methods(&new.model);
-        if old_refuses_keys == new_refuses_keys {
-            return;
-        }
-        let keys = "the API keys of `Sessions` that have scopes";
-        for name in new_methods.iter().filter(|name| old_methods.contains(name)) {
-            if new_refuses_keys {
-                self.report(&format!("with the edition, `{name}` now refuses {keys}"));
-            } else {
-                output::line(format_args!("`{name}` now admits {keys} [wider access]"));
-            }
-        }
     }
 
     /// Returns the messages of changes. With a `source`, each begins with its location there.

@@ -106,26 +106,6 @@ fn diff_names_each_method_that_admits_more_callers() {
 }
 
 #[test]
-fn diff_names_the_methods_whose_keys_the_edition_changes() {
-    let folder = Folder::project("office");
-    let service = r#"#[doudou_rt::service]
-#[security(api_key(header = "x-key"))]
-pub trait Office {
-    async fn get_me(&self) -> doudou_rt::Result<()>;
-    #[scopes("a")]
-    async fn remove(&self) -> doudou_rt::Result<()>;
-}"#;
-    folder.write("src/svc.rs", service);
-    folder.run(0, COMMIT);
-    // In this table, the line has no effect.
-    folder.replace("Cargo.toml", "[package.metadata.doudou]", "[workspace.metadata.doudou]");
-    assert_has(&folder.run(0, "doudou generate"), &["a workspace can't supply doudou's edition"]);
-    assert_has(&folder.run(0, "doudou diff"), &["`get_me` now admits", "[wider access]"]);
-    folder.run(0, COMMIT);
-    assert_has(&folder.run(1, "doudou diff HEAD HEAD~"), &["`get_me` now refuses"]);
-}
-
-#[test]
 fn crud_says_which_callers_get_all_rows() {
     for (attributes, expected) in [
         ("", "all rows, for any caller"),

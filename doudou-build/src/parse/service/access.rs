@@ -52,7 +52,8 @@ impl Types<'_> {
                 widenings(method, &written, &inherited, grant.as_deref())
             {
                 let at = at.map_or(span, |at| self.modules.span(module, at));
-                self.push_unless_kept(self.refusal(message, at).with_help(help));
+                let error = Diagnostic::error(message, at, "").with_help(help);
+                self.modules.diagnostics.push(error.unless_kept());
             }
             if let Some(scoped) = scoped
                 && method.accepts_keys()
@@ -72,19 +73,14 @@ impl Types<'_> {
         );
         let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
                     for public access";
-        // The edition accepts no comment in place of the attribute.
-        let diagnostic = if self.options.has_edition {
-            Diagnostic::error(message, method.span, "")
-        } else {
-            self.refusal(message, method.span).about("security").unless_named()
-        };
-        self.modules.diagnostics.push(diagnostic.with_help(help));
+        // No comment lifts this error, because `#[security(none)]` states the same intent.
+        self.report(method.span, message, help);
     }
 
     /// Warns that `method` accepts an API key whose scopes are meant only for `scoped`.
     fn warn_of_missing_scopes(&mut self, method: &Method, scoped: &Method) {
-        // With the edition, `Sessions` refuses these keys. Other code can't be made to.
-        if self.options.has_edition && self.options.has_logins {
+        // `Sessions` refuses these keys. Other code can't be made to.
+        if self.options.has_logins {
             return;
         }
 
@@ -92,10 +88,7 @@ impl Types<'_> {
             "`{}` has no `#[scopes]`, so an API key that is meant only for `{}` passes it too",
             method.name, scoped.name
         );
-        let mut help = "give it `#[scopes(…)]`, or a `#[security]` without API keys".to_owned();
-        if self.options.has_logins {
-            help += "; with doudou's edition, such a key always gets a 403 here";
-        }
+        let help = "give it `#[scopes(…)]`, or a `#[security]` without API keys";
         self.push_unless_kept(
             Diagnostic::warning(message, method.span, "").about("scopes").with_help(help),
         );

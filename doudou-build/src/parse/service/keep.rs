@@ -1,7 +1,7 @@
 //! Reports declarations that are suspicious, but may be intended.
 
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{EDITION, Param};
+use crate::model::Param;
 use crate::parse::state::Types;
 
 impl Types<'_> {
@@ -33,13 +33,5 @@ impl Types<'_> {
     /// Adds a warning, with the way to silence it in its help.
     pub(super) fn push_unless_kept(&mut self, warning: Diagnostic) {
         self.modules.diagnostics.push(warning.unless_meant());
-    }
-
-    /// Returns a warning that the edition turns into an error, unless a comment covers it.
-    pub(super) fn refusal(&self, message: String, span: Span) -> Diagnostic {
-        if self.options.has_edition {
-            return Diagnostic::warning(message, span, "").refused();
-        }
-        Diagnostic::warning(format!("{message} (an error in doudou's edition {EDITION})"), span, "")
     }
 }

@@ -7,7 +7,7 @@ use doudou_text::secret::is_stored_secret;
 use proc_macro2::TokenTree;
 use syn::{Item, ItemStruct};
 
-use crate::diagnostics::Span;
+use crate::diagnostics::{Diagnostic, Span};
 use crate::model::types::reachable;
 use crate::model::{
     ErrorVariant, Field, Method, Service, Type, TypeId, TypeKind, TypeRef, ident_text,
@@ -53,7 +53,6 @@ fn is_updated(settings: &BTreeSet<String>) -> bool {
 
 impl Types<'_> {
     /// Reports the methods that send a secret column, or take a row without one of its columns.
-    /// Each is an error in the edition, and otherwise a warning.
     pub(super) fn check_rows(&mut self, service: &Service) {
         let leaks = self.leaks(service);
         let erasures = self.erasures(service);
@@ -263,12 +262,11 @@ impl Types<'_> {
                 let help = format!(
                     "{advice}. If the field is harmless in every method, write `{KEEP} all` above it"
                 );
-                let diagnostic = self
-                    .refusal(message(&method.name, &full_name), method.span)
+                let error = Diagnostic::error(message(&method.name, &full_name), method.span, "")
                     .about(&column.name)
                     .with_secondary(column.span, "the field")
                     .with_help(help);
-                self.push_unless_kept(diagnostic);
+                self.modules.diagnostics.push(error.unless_kept());
             }
         }
     }

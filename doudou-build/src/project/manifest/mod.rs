@@ -57,11 +57,6 @@ pub fn package_settings(dir: &Path) -> Vec<(String, String)> {
     Manifest::read(dir).own_settings()
 }
 
-/// Returns the entries of the manifest in `dir` whose keys have a prefix, without that.
-pub(super) fn settings(dir: &Path, prefix: &str) -> Vec<(String, String)> {
-    Manifest::read(dir).entries_below(prefix)
-}
-
 /// Returns the path and the entries of the Cargo.toml in `dir`, or `None` if it can't be read.
 fn read_file(dir: &Path) -> Option<(PathBuf, Vec<Entry>)> {
     let file = dir.join("Cargo.toml");
@@ -137,14 +132,9 @@ impl Manifest {
 
     /// Returns the keys and values of `[package.metadata.doudou]`.
     pub(super) fn own_settings(&self) -> Vec<(String, String)> {
-        self.entries_below("package.metadata.doudou.")
-    }
-
-    /// Returns the entries whose keys have a prefix, without that.
-    fn entries_below(&self, prefix: &str) -> Vec<(String, String)> {
         let mut found = Vec::new();
         for (key, value) in &self.entries {
-            if let Some(name) = key.join(".").strip_prefix(prefix) {
+            if let Some(name) = key.join(".").strip_prefix("package.metadata.doudou.") {
                 found.push((name.to_owned(), value.clone()));
             }
         }

@@ -3,7 +3,7 @@
 //! The result is decoded as in any other service, so a value that can't be rewritten is left for the
 //! decoder to report. A deserializer can't do this work, because it doesn't reach into serde's buffers.
 //!
-//! Some bodies have two reasonable readings, and the edition selects one.
+//! A body that a strict service accepts, and of which it uses every member, keeps its meaning.
 
 use std::mem;
 
@@ -15,7 +15,6 @@ use super::tokens::{Edit, REMOVED, Tokens};
 use super::walk::accepts;
 use crate::body::shape::Shape;
 use crate::body::shape::cost::{MAX_DEPTH, TEXT_PER_STEP, steps_for};
-use crate::codec::Decoder;
 
 /// Returns the tokens to replace in a text of `size` bytes. Fails if it is ambiguous or too costly.
 pub(super) fn edits(
@@ -24,8 +23,7 @@ pub(super) fn edits(
     size: usize,
 ) -> Result<Vec<Edit>, Mismatch> {
     let steps = steps_for(size as u64);
-    let has_edition = Decoder::is_in_edition();
-    let mut walk = Walk { tokens, has_edition, steps, depth: 0, reading: Reading::default() };
+    let mut walk = Walk { tokens, steps, depth: 0, reading: Reading::default() };
     walk.visit(shape, 0, None).ok_or(Mismatch { at: 0, fault: Fault::TooCostly })?;
     match walk.reading.ambiguity {
         Some(mismatch) => Err(mismatch),
@@ -39,7 +37,7 @@ struct Reading {
     edits: Vec<Edit>,
     /// The first value that has several readings.
     ambiguity: Option<Mismatch>,
-    /// Number of members that no field takes. With the edition, `null` doesn't count.
+    /// Number of members that no field takes, except those that are `null`.
     ignored: usize,
     /// The number that a trial has failed on, because it is out of range or has a fraction.
     misfit: Option<usize>,
@@ -76,7 +74,6 @@ struct Assignment<'e> {
 
 struct Walk<'t> {
     tokens: &'t Tokens<'t>,
-    has_edition: bool,
     /// The remaining work. The methods return `None` when it is spent.
     steps: u64,
     depth: u32,
@@ -189,7 +186,7 @@ impl Walk<'_> {
             }
             Some(shape) => self.visit(shape, at, Some(&left))?,
             None => {
-                let counts = |value: usize| !self.has_edition || self.tokens.raw(value) != b"null";
+                let counts = |value: usize| self.tokens.raw(value) != b"null";
                 self.reading.ignored += left.iter().filter(|(_, value)| counts(*value)).count();
             }
         }
@@ -202,9 +199,8 @@ impl Walk<'_> {
         object: &Object<'_>,
         entries: Vec<Entry<'e>>,
     ) -> Option<Assignment<'e>> {
-        // With the edition, a key in another letter case belongs to a flattened map.
-        let is_case_sensitive =
-            self.has_edition && matches!(object.others, Some(Shape::Map(_) | Shape::Any));
+        // A key in another letter case belongs to a flattened map.
+        let is_case_sensitive = matches!(object.others, Some(Shape::Map(_) | Shape::Any));
         let mut values = vec![None; object.fields.len()];
         let mut left = Vec::new();
         for (key, value) in entries {
@@ -247,15 +243,15 @@ impl Walk<'_> {
         }
         let raw = self.tokens.raw(at);
         if raw == b"null" {
-            // With the edition, `null` empties a list or a map even if that has another default.
-            let is_emptied = self.has_edition && empty(shape).is_some();
+            // `null` empties a list or a map even if that has another default.
+            let is_emptied = empty(shape).is_some();
             return !is_emptied && !accepts(self.tokens, shape, at);
         }
         is_blank(shape, raw) && !matches!(shape, Shape::Optional(_))
     }
 
     /// Takes the reading that ignores the fewest members, and of those one that changes nothing.
-    /// With the edition, a number that is invalid for one variant doesn't become a text for another.
+    /// A number that is invalid for one variant doesn't become a text for another.
     fn untagged(
         &mut self,
         variants: &[&'static Shape],
@@ -269,9 +265,7 @@ impl Walk<'_> {
             self.reading.is_trial = true;
             self.visit(shape, at, left)?;
             let mut trial = mem::take(&mut self.reading);
-            if self.has_edition {
-                misfits.extend(trial.misfit);
-            }
+            misfits.extend(trial.misfit);
             if trial.is_unfit {
                 continue;
             }

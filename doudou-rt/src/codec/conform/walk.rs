@@ -4,8 +4,8 @@
 use super::fault::{Fault, Mismatch};
 use super::tokens::{Edit, Tokens};
 use crate::body::shape::{Member, Shape, find_member};
+use crate::codec::decimal;
 use crate::codec::strict::exact_integer;
-use crate::codec::{Decoder, decimal};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::str::FromStr;
@@ -380,7 +380,6 @@ impl<'t> Walk<'t> {
     /// `respelled`, and the first of the `later` variants that takes them as they are written.
     ///
     /// The later variant wins if it declares a float for each of these numbers and loses no member.
-    /// Without the edition, it is enough that it ignores no member.
     fn choose_integer_or_float(
         &mut self,
         respelled: Vec<Edit>,
@@ -392,19 +391,15 @@ impl<'t> Walk<'t> {
         let was_recording_floats = self.floats.is_some();
         let floats_of_first = self.floats.get_or_insert_default().split_off(start.floats_len);
         let taken_by_first = self.taken;
-        let earlier_may_ignore = std::mem::take(&mut self.may_ignore);
 
         // Only the first such variant counts, because serde would select it.
         let is_taken_as_written = later.iter().any(|shape| {
-            self.may_ignore = false;
             self.try_variant(shape, value, start) && self.numbers.len() == start.numbers_len
         });
-        let wins_without_edition = !self.may_ignore && !Decoder::is_in_edition();
         let loses_no_member = self.taken >= taken_by_first;
-        let later_wins = is_taken_as_written
-            && (wins_without_edition || (loses_no_member && self.are_floats(&respelled, start)));
+        let later_wins =
+            is_taken_as_written && loses_no_member && self.are_floats(&respelled, start);
 
-        self.may_ignore |= earlier_may_ignore;
         if !later_wins {
             self.numbers.splice(start.numbers_len.., respelled);
             self.floats.get_or_insert_default().splice(start.floats_len.., floats_of_first);

@@ -434,8 +434,7 @@ fn whole_value(
     array(items, last).map(Some)
 }
 
-/// Reports a single value that was sent several times with different texts, of which only the
-/// `last` counts. That is a warning, or an error with the edition.
+/// Refuses a single value that was sent several times with other texts than the `last`.
 fn check_repeats(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Result<(), Rejection> {
     // A checkbox overrides a hidden input with the same name.
     if entries.len() == 1 || choices.has(|shape| matches!(shape, Shape::Bool)) {

@@ -91,10 +91,15 @@ fn access(route: &Route, has_sessions: bool) -> String {
         let admits_sessions = has_sessions && route.security.iter().any(can_carry_session);
         let note = if admits_sessions { " (any session passes)" } else { "" };
         parts.push(format!("scope {}{note}", route.scopes.join(" and ")));
-    } else if has_sessions && route.refuses_scoped_keys {
+    } else if has_sessions && route.security.iter().any(can_carry_key) {
         parts.push("no key with scopes".to_owned());
     }
     parts.join("; ")
+}
+
+/// Whether a client can send an API key with this scheme.
+fn can_carry_key(scheme: &Scheme) -> bool {
+    matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie)
 }
 
 /// Whether a client can send the token of a session with this scheme.
@@ -122,11 +127,7 @@ mod tests {
             (admin, false, guards),
             (admin, true, &format!("{guards} (any session passes)")),
             (open.secured(&[KEY], &[]).scoped(&["r"]), true, "header X-Key; scope r"),
-            (
-                open.secured(&[KEY], &[]).refusing_scoped_keys(),
-                true,
-                "header X-Key; no key with scopes",
-            ),
+            (open.secured(&[KEY], &[]), true, "header X-Key; no key with scopes"),
         ] {
             assert_eq!(access(&route, has_sessions), expected);
         }

@@ -248,20 +248,17 @@ async fn accounts_can_be_written_without_a_privilege_for_the_table_of_logins() {
 }
 
 #[tokio::test]
-async fn with_the_edition_a_key_with_scopes_passes_only_methods_that_ask_for_one() {
-    let routes = bookshop::reports::api::ROUTES.iter().chain(bookshop::apps::api::ROUTES);
-    let strict = routes.filter(|route| **route == route.refusing_scoped_keys());
-    assert_eq!(strict.map(|route| route.name).collect::<Vec<_>>(), ["post_reports"]);
-    // Only the endpoint of MCP is exempt, and not a method with its name.
-    static STRICT: Route =
-        Route::new("mcp", "GET", "/").secured(&[KEY], &[]).refusing_scoped_keys();
+async fn a_key_with_scopes_passes_only_methods_that_ask_for_one() {
+    // Only the endpoint of MCP is exempt, and not a method with its name and path.
+    static MCP: Route = Route::mcp().secured(&[KEY], &[]);
+    static LIKE_MCP: Route = Route::new("mcp", "POST", "/mcp").secured(&[KEY], &[]);
     static SCOPED: Route = ANY.scoped(&["read"]);
     let db = Db::test(bookshop::dao::TABLES).await;
     let sessions = of_accounts(&db);
     let id = new_account(&db, "ada", "").await;
-    for (scopes, expected) in [(&["read"][..], [200, 403, 200]), (&[], [200, 200, 403])] {
+    for (scopes, expected) in [(&["read"][..], [403, 200, 403, 200]), (&[], [200, 200, 200, 403])] {
         let key = sessions.create_key(id, "a", scopes, HOUR).await.unwrap();
-        for (route, expected) in [&ANY, &STRICT, &SCOPED].into_iter().zip(expected) {
+        for (route, expected) in [&ANY, &MCP, &LIKE_MCP, &SCOPED].into_iter().zip(expected) {
             assert_eq!(opens(&sessions, route, &key).await, expected, "{scopes:?}");
         }
     }

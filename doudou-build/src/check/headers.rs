@@ -71,8 +71,8 @@ pub(super) fn of_response(
     }
 }
 
-/// Warns of a time that is sent in one of HTTP's date headers, but in its type's own format. That
-/// format is kept, because released programs read no other.
+/// Warns of a time that is sent in one of HTTP's date headers, but in its type's own format.
+/// It is no error, because the generated clients read that format.
 pub(super) fn date(name: &str, ty: &Type, span: Span) -> Option<Diagnostic> {
     let Type::Extern(ty) = ty.item() else { return None };
     let is_named_date = ty.name != "HttpDate" && ty.name.contains("Date");
@@ -84,13 +84,12 @@ pub(super) fn date(name: &str, ty: &Type, span: Span) -> Option<Diagnostic> {
 
     let message =
         format!("`{name}` isn't sent as an HTTP date, so browsers and caches can't read it");
-    let help = "use the type `doudou_rt::HttpDate`, once no receiver is built with doudou 0.1.8 or earlier";
-    Some(Diagnostic::error(message, span, "").with_help(help).tolerated())
+    let help = "use the type `doudou_rt::HttpDate`, once every receiver can read an HTTP date";
+    Some(Diagnostic::warning(message, span, "").with_help(help))
 }
 
 fn reserved(name: &str, span: Span) -> Diagnostic {
     Diagnostic::error(format!("the header `{name}` is set automatically from the body"), span, "")
-        .tolerated()
 }
 
 /// Reports a name that was derived from a non-ASCII identifier.
@@ -100,5 +99,5 @@ fn invalid_name(kind: &str, name: &str, span: Span) -> Option<Diagnostic> {
     }
     let message = format!("`{name}` isn't a valid {kind} name");
     let help = format!("give it an ASCII name: `#[{kind}(\"name\")]`");
-    Some(Diagnostic::error(message, span, "").with_help(help).tolerated())
+    Some(Diagnostic::error(message, span, "").with_help(help))
 }

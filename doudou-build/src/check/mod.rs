@@ -64,7 +64,6 @@ pub(crate) fn check(
         if !is_client_used() {
             for diagnostic in &mut client_only {
                 diagnostic.severity = Severity::Warning;
-                diagnostic.is_tolerated = false;
             }
         }
         diagnostics.extend(client_only);
@@ -170,8 +169,7 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
         let help =
             "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too";
         let error = Diagnostic::error("an answer to HEAD has no body", output.span, "");
-        let is_streamed = matches!(output.ty, Type::Events(_) | Type::Download);
-        diagnostics.push(error.with_help(help).tolerated_if(!is_streamed));
+        diagnostics.push(error.with_help(help));
     }
     if has_own_body && [204, 205, 304].contains(&method.status) {
         let message = format!("a response with status {} has no body", method.status);

@@ -272,7 +272,7 @@ fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
     let message = format!("`{}` has `{attribute}`: the generated client {effect}", field.name);
     let help =
         "declare a type for each direction, or generate no client: `.client(false)` in build.rs";
-    Some(Diagnostic::error(message, field.span, "").with_help(help).tolerated())
+    Some(Diagnostic::error(message, field.span, "").with_help(help))
 }
 
 /// Reports the fields that the generated client sends, although their struct refuses them.
@@ -304,7 +304,7 @@ fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
         "`#[schema]` declares the type `{declared}`, but serde {verb} this value as `{serde_type}`"
     );
     let help = format!("correct `#[schema]`; if it is right, {help}");
-    Diagnostic::error(message, ty.span, "").with_help(help).tolerated()
+    Diagnostic::error(message, ty.span, "").with_help(help)
 }
 
 /// Reports a type that serde converts in one direction, but that is needed in the other too.

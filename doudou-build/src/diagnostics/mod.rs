@@ -45,9 +45,6 @@ pub struct Diagnostic {
     pub secondary: Option<(Span, String)>,
     /// The suggested fix.
     pub help: Option<String>,
-    /// Whether this is a warning only because a released version accepted the mistake.
-    #[doc(hidden)]
-    pub is_tolerated: bool,
     /// Whether the help offers the comment `// doudou: keep`. It doesn't where the code is almost
     /// certainly wrong.
     offers_comment: bool,
@@ -70,7 +67,6 @@ impl Diagnostic {
             primary: (span, label.into()),
             secondary: None,
             help: None,
-            is_tolerated: false,
             offers_comment: false,
             subject: None,
             is_refused: false,
@@ -82,16 +78,6 @@ impl Diagnostic {
     #[doc(hidden)]
     pub fn warning(message: impl Into<String>, span: Span, label: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::error(message, span, label) }
-    }
-
-    /// Turns an error into a warning, because a released version built and ran such a program.
-    /// The caller must still generate code that compiles.
-    pub(crate) fn tolerated(self) -> Self {
-        Self { severity: Severity::Warning, is_tolerated: true, ..self }
-    }
-
-    pub(crate) fn tolerated_if(self, was_accepted: bool) -> Self {
-        if was_accepted { self.tolerated() } else { self }
     }
 
     /// Adds the way to silence a warning to its help.

@@ -38,23 +38,13 @@ fn may_validate(ty: &Type) -> bool {
 pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let params: Vec<_> = params.iter().copied().filter(|param| may_have_rules(param)).collect();
     if params.iter().any(|param| !param.rules.all.is_empty() || service.has_rules(&param.ty.ty)) {
-        with_garde(service, code, |code| push_findings(service, method, &params, code));
+        push_findings(service, method, &params, code);
     } else if !params.is_empty() {
         let values: Vec<_> = params.iter().map(|param| &*param.ident).collect();
         lines!(code, "::doudou_rt::if_validated! {{\n{} =>", values.join(",\n"));
         push_findings(service, method, &params, code);
         code.push("}");
     }
-}
-
-/// Emits code that needs the runtime's feature `garde`.
-pub(super) fn with_garde(service: &Service, code: &mut Code, push: impl FnOnce(&mut Code)) {
-    if !service.may_lack_garde {
-        return push(code);
-    }
-    code.push("::doudou_rt::if_validated! {\n=>");
-    push(code);
-    code.push("}");
 }
 
 /// Emits the statements that collect the violations of `params`, and fail if there are any.

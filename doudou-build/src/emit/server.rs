@@ -10,7 +10,7 @@ use super::code::{Code, lines};
 use super::scheme::scheme;
 use super::server_dispatch::{self, Dispatch};
 use super::server_type::Server;
-use super::{Products, body_kinds, decode, fields, replies, rules, survey, wire_names};
+use super::{Products, body_kinds, decode, fields, replies, survey, wire_names};
 use crate::model::{Method, Service};
 
 /// The default of `GDD_BODY_LIMIT`, in bytes. The server warns if it caps a higher `#[limit]`.
@@ -33,10 +33,8 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
 
     body_kinds::emit(service, code);
     fields::emit(service, code);
-    rules::with_garde(service, code, |code| {
-        wire_names::emit(service, code);
-        survey::emit(service, code);
-    });
+    wire_names::emit(service, code);
+    survey::emit(service, code);
 
     dispatch.push_groups(code);
     for method in &service.methods {

@@ -82,8 +82,6 @@ pub(crate) struct GardeOptions {
     pub(crate) transparent: bool,
     /// Whether the type has rules that are not on a serialized field.
     pub(crate) has_rules: bool,
-    /// Whether its rules may come from a `cfg_attr`.
-    pub(crate) is_conditional: bool,
     /// Whether the type may lack its derive in a build that compiles the generated code.
     pub(crate) is_uncertain: bool,
 }

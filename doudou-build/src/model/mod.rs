@@ -101,8 +101,6 @@ pub struct Service {
     pub(crate) query_keys: OnceLock<BTreeSet<String>>,
     /// For each type, a nested type with an optional field, and one with a key that is only written.
     pub(crate) nested_keys: OnceLock<[Vec<Option<usize>>; 2]>,
-    /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
-    pub(crate) may_lack_garde: bool,
     /// The used types that macros declare, with their descriptions, by path.
     pub(crate) generated_types: std::collections::BTreeMap<String, MacroType>,
     /// Whether the server also takes gRPC calls.
@@ -379,7 +377,7 @@ pub struct Param {
     pub ty: TypeRef,
     /// The validation rules.
     pub rules: Rules,
-    /// Whether garde is known to accept the type, so that its rules are certainly checked.
+    /// Whether the type has garde's derive in every build, so that its rules can be called directly.
     pub(crate) is_checkable: bool,
     /// Maximum size of the body or multipart part, in bytes.
     pub limit: Option<u64>,

@@ -6,6 +6,8 @@ use proc_macro2::{Span, TokenStream};
 use quote::ToTokens;
 use syn::Ident;
 
+use crate::diagnostics::Severity;
+
 /// A syntax error, located by tokens so that `#[service]` can report it too.
 #[derive(Debug, Clone)]
 pub struct Finding {
@@ -19,8 +21,8 @@ pub struct Finding {
     pub label: Box<str>,
     /// A suggested fix.
     pub help: Option<String>,
-    /// Whether the build script only warns; see `Diagnostic::tolerated`.
-    pub(crate) is_tolerated: bool,
+    /// An error, unless only the build script reports it: a macro can't warn.
+    pub(crate) severity: Severity,
 }
 
 impl Finding {
@@ -39,15 +41,15 @@ impl Finding {
         let message = message.into();
         let label = label.into();
         let tokens = tokens.to_token_stream();
-        Self { tokens, within: None, message, label, help: None, is_tolerated: false }
+        Self { tokens, within: None, message, label, help: None, severity: Severity::Error }
     }
 
     pub(crate) fn with_help(self, help: impl Into<String>) -> Self {
         Self { help: Some(help.into()), ..self }
     }
 
-    pub(crate) fn tolerated(self) -> Self {
-        Self { is_tolerated: true, ..self }
+    pub(crate) fn into_warning(self) -> Self {
+        Self { severity: Severity::Warning, ..self }
     }
 
     pub(crate) fn within(self, range: Range<usize>) -> Self {

@@ -105,10 +105,10 @@ fn read_service(
     types.warn_of_mixed_case(&methods);
     types.find_openings(trait_id, &methods);
     types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
-    let may_lack_garde = types.check_garde_feature(&methods);
+    types.check_garde_feature(&methods);
 
     let assembled = assemble(types, root, &item, package, methods);
-    let service = Service { rust: trait_path, description, may_lack_garde, ..assembled };
+    let service = Service { rust: trait_path, description, ..assembled };
     if options.server {
         types.check_pitfalls(root, &item, &service);
     }
@@ -166,7 +166,6 @@ fn assemble(
         problem_schema: OnceLock::new(),
         query_keys: OnceLock::new(),
         nested_keys: OnceLock::new(),
-        may_lack_garde: false,
         // The error format may have added some.
         generated_types: std::mem::take(&mut types.generated),
     }

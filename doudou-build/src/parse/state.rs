@@ -50,9 +50,6 @@ pub(crate) struct Types<'a> {
     pub(super) deferred: Vec<Deferred>,
     /// For each checked type, whether it or a nested type has rules.
     pub(super) ruled: Vec<bool>,
-    /// Like `ruled`, but only for unconditional rules on serialized fields. A release ignored the
-    /// others, so a place where they can't be checked is only a warning.
-    pub(super) field_ruled: Vec<bool>,
     /// For each checked type, whether serde's internal buffer cannot hold it.
     pub(super) unbuffered: Vec<bool>,
     /// The number of checked entries in `defs`.
@@ -176,7 +173,6 @@ impl<'a> Types<'a> {
             endless: BTreeSet::new(),
             deferred: Vec::new(),
             ruled: Vec::new(),
-            field_ruled: Vec::new(),
             unbuffered: Vec::new(),
             settled: 0,
             defaults: HashMap::new(),
@@ -217,11 +213,7 @@ impl<'a> Types<'a> {
 
             let message = format!("`#[{name}]` has no meaning here");
             let help = help_for_misplaced(&name);
-            if super::cfg::is_conditional(attrs) {
-                self.tolerate(module, attribute.span(), message, help);
-            } else {
-                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
-            }
+            self.reject(module, attribute.span(), message, help);
         }
     }
 
@@ -286,16 +278,27 @@ impl<'a> Types<'a> {
         None
     }
 
-    /// Warns of a mistake that a released version accepted.
-    pub(super) fn tolerate(
+    /// Reports an error after which the item can still be read.
+    pub(super) fn reject(
         &mut self,
         module: ModuleId,
         span: SynSpan,
         message: impl Into<String>,
         help: impl Into<String>,
     ) {
-        let finding = Finding::new(span, message, "").with_help(help).tolerated();
-        self.modules.found(module, finding, Reporter::Build);
+        self.refuse::<()>(module, span, message, Some(help.into()));
+    }
+
+    /// Warns of code that is probably not meant as it is written.
+    pub(super) fn warn(
+        &mut self,
+        module: ModuleId,
+        span: SynSpan,
+        message: impl Into<String>,
+        help: impl Into<String>,
+    ) {
+        let warning = Diagnostic::warning(message, self.modules.span(module, span), "");
+        self.modules.diagnostics.push(warning.with_help(help));
     }
 
     /// Reports an error at a span from the model.

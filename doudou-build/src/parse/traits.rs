@@ -9,7 +9,6 @@ use super::cfg;
 use super::inspect::{derive_paths, derives, last_name, types_of, words};
 use super::modules::{ItemId, ModuleId, Modules, Resolved, segments_of};
 use super::state::{Impls, Types, unreadable};
-use crate::diagnostics::Diagnostic;
 use crate::model::{Family, Type, TypeId, TypeRef, Wrapper, ident_text};
 
 const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
@@ -184,12 +183,7 @@ impl Types<'_> {
         let mut derived = self.derived_traits(module, attrs);
         derived.retain(|derive| SERDE.iter().any(|prefix| derive.starts_with(prefix)));
 
-        // Released versions refused only these two cases, so any other one is a warning.
         let has_impl_in_module = self.modules.is_by_hand(module, &name);
-        let was_refused = has_impl_in_module
-            || (!cfg::is_conditional(attrs)
-                && derives(attrs).any(|derive| derive.ends_with("_repr")));
-
         let is_manual = has_impl_in_module || self.implements_underived_serde(id, &derived);
         let replacement = derived.iter().find(|derive| !SERDE.contains(&derive.as_str()));
         let format = if let Some(derive) = replacement {
@@ -208,8 +202,16 @@ impl Types<'_> {
             help =
                 format!("derive `Serialize` and `Deserialize`; if a macro implements them, {help}");
         }
-        let error = Diagnostic::error(message, self.modules.span(module, ident.span()), "");
-        self.modules.diagnostics.push(error.with_help(help).tolerated_if(!was_refused));
+        // These two certainly replace the format of the fields. Other code may keep it, and then
+        // the document is right.
+        let is_replaced = has_impl_in_module
+            || (!cfg::is_conditional(attrs)
+                && derives(attrs).any(|derive| derive.ends_with("_repr")));
+        if is_replaced {
+            self.reject(module, ident.span(), message, help);
+        } else {
+            self.warn(module, ident.span(), message, help);
+        }
         false
     }
 
@@ -233,8 +235,14 @@ impl Types<'_> {
     }
 
     /// Reports a set item or map key that lacks the traits its collection needs. `collection` is the
-    /// path of the set or map. Returns `None` after an error, but not after a warning.
+    /// path of the set or map. Returns `None` after an error.
     pub(super) fn check_element(&mut self, collection: &str, element: &TypeRef) -> Option<()> {
+        // Only deserializing needs the traits. An adapter may avoid that, and a server alone doesn't
+        // deserialize a result.
+        if self.is_adapted || (self.in_result && !self.options.client) {
+            return Some(());
+        }
+
         let name = collection.rsplit("::").next().unwrap_or_default();
         let (needed, derive_list): (&[&str], _) = match name {
             "HashSet" | "HashMap" | "IndexSet" | "IndexMap" => {
@@ -250,11 +258,8 @@ impl Types<'_> {
         let article = if name.starts_with("Index") { "an" } else { "a" };
         let message =
             format!("{article} `{name}` needs `{}` for this type", needed.join("` and `"));
-        // Only deserializing needs the traits, and a server alone doesn't do that with a result.
-        let may_compile = self.is_adapted || (self.in_result && !self.options.client);
-        let error = Diagnostic::error(message, element.span, "").with_help(help);
-        self.modules.diagnostics.push(error.tolerated_if(may_compile));
-        if may_compile { Some(()) } else { None }
+        self.report(element.span, message, &help);
+        None
     }
 
     /// Returns the fix for an element that lacks one of the `needed` traits, or `None` if it may have

@@ -41,7 +41,7 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
 
         let mut has_changed = false;
         // Backwards, so that a removal doesn't shift the remaining indices.
-        for (part, reason) in refused_parts(&diagnostics, &service, &types).into_iter().rev() {
+        for (part, reason) in refused_parts(api, &diagnostics, &service, &types).into_iter().rev() {
             has_changed |= simplify(api, part, reason);
         }
         if has_changed {
@@ -59,6 +59,7 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
 
 /// Returns the parts of the model that the generator refuses, each with its last message.
 fn refused_parts<'a>(
+    api: &Api,
     diagnostics: &'a Diagnostics,
     service: &GeneratedFile,
     types: &GeneratedFile,
@@ -68,19 +69,32 @@ fn refused_parts<'a>(
         let span = diagnostic.primary.0;
         let source = if diagnostics.locate(span).contains("types.rs:") { types } else { service };
         let start = span.range().start;
+        let Some(part) = source.part_at(start) else { continue };
 
-        let is_mistake = diagnostic.severity == Severity::Error || diagnostic.is_tolerated;
-        // Other warnings count only in a pattern, such as one that isn't portable. So they never
-        // cost more than the rules.
+        // A warning counts only in a pattern, such as one that isn't portable, and at a time in a
+        // header, where HTTP has a format of its own.
         let is_pattern =
             source.text.get(..start).is_some_and(|before| before.ends_with("pattern("));
-        if (is_mistake || is_pattern)
-            && let Some(part) = source.part_at(start)
-        {
+        if diagnostic.severity == Severity::Error || is_pattern || is_time_header(api, part) {
             refused.insert(part, diagnostic.message.as_str());
         }
     }
     refused
+}
+
+/// Whether a part is a header that holds dates or times.
+fn is_time_header(api: &Api, part: Part) -> bool {
+    let field = match part {
+        Part::Parameter { method, position } => &api.methods[method].parameters[position],
+        Part::Field { id, variant, position } => &api.types[id].variants[variant].fields[position],
+        _ => return false,
+    };
+    let item = match &field.ty.base {
+        Base::List(item) => &item.base,
+        base => base,
+    };
+    matches!(field.place, Place::Text("header", _))
+        && matches!(item, Base::Plain(name) if name.contains("Date"))
 }
 
 /// Gives up the conversions from problems to the bodies that can't be filled.

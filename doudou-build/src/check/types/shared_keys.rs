@@ -78,7 +78,7 @@ pub(super) fn check_flattened(
         let keys = Keys::of(service, &field.ty.ty);
         for (name, span) in &keys.of_enums {
             if let Some(first) = names.get(*name) {
-                diagnostics.push(super::duplicate(name, *span, *first).tolerated());
+                diagnostics.push(super::duplicate(name, *span, *first));
             }
         }
         for (other, other_keys) in &earlier {
@@ -115,7 +115,7 @@ pub(super) fn check_tagged(service: &Service, ty: &Type, tag: &str) -> Option<Di
 
     let keys = Keys::of(service, ty);
     let span = *keys.of_enums.get(tag)?;
-    Some(super::duplicate(tag, span, None).tolerated())
+    Some(super::duplicate(tag, span, None))
 }
 
 /// Whether serde leaves the keys of a flattened type for the flattened fields after it.

@@ -267,8 +267,9 @@ pub(crate) struct Route {
     pub(crate) verb: Verb,
     pub(crate) path: PathTemplate,
     pub(crate) span: Span,
-    /// Only the build script reports it, because a macro can't warn.
-    pub(crate) warning: Option<Finding>,
+    /// A segment that is text, but a parameter in other frameworks. Only the build script reports
+    /// it, because a macro can't see the comment that allows it.
+    pub(crate) foreign_literal: Option<Finding>,
 }
 
 /// Whether `#[service]` must remove the attribute before rustc sees the item.
@@ -365,9 +366,8 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
         Finding { help: problem.help, ..finding }
     };
     let path = PathTemplate::parse(&text.value()).map_err(finding)?;
-    let warning =
-        PathTemplate::foreign_literal(&text.value()).map(|problem| finding(problem).tolerated());
-    Ok(Route { verb, path, span, warning })
+    let foreign_literal = PathTemplate::foreign_literal(&text.value()).map(finding);
+    Ok(Route { verb, path, span, foreign_literal })
 }
 
 /// Returns the error for a route attribute whose arguments aren't a single string literal.

@@ -227,7 +227,7 @@ fn read_extension(
             let message =
                 format!("`#[{name}]` isn't supported here: its effect on serde is unknown");
             let help = "write the `#[serde(…)]` attributes on the fields themselves";
-            findings.push(Finding::new(span, message, "").with_help(help).tolerated());
+            findings.push(Finding::new(span, message, "").with_help(help).into_warning());
         }
         _ => {}
     }

@@ -3,7 +3,7 @@
 use syn::spanned::Spanned;
 
 use super::formats::move_format_to_field;
-use crate::diagnostics::{Diagnostic, Span};
+use crate::diagnostics::Span;
 use crate::model::{
     Data, Enum, Fields, Form, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, Variant,
     ident_text,
@@ -176,8 +176,7 @@ impl Types<'_> {
             let message = "a rule on the value of a variant can't be described";
             let help =
                 "name the value, `Variant { value: … }`, or give it a type that has the rule";
-            let error = Diagnostic::error(message, rule.span, "").with_help(help);
-            self.modules.diagnostics.push(error.tolerated_if(cfg::is_conditional(&field.attrs)));
+            self.report(rule.span, message, help);
         }
         if rules.dive {
             self.dives.insert(value.span);

@@ -11,6 +11,7 @@ use crate::model::{
 use crate::parse::attributes::serde;
 use crate::parse::attributes::serde::{Default, On, SerdeAttributes};
 use crate::parse::cfg;
+use crate::parse::finding::Finding;
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved};
@@ -44,7 +45,7 @@ impl Types<'_> {
             syn::Fields::Named(named) => {
                 let named: Vec<_> = named.named.iter().collect();
                 self.note_snake_case(module, item, &named, container);
-                self.warn_of_defaults(module, item);
+                self.reject_defaults(module, item);
                 let mut fields = self.read_fields(module, &named, container);
                 fields.tag = self.struct_tag(module, item, container);
                 Some(TypeKind::Struct(fields))
@@ -134,9 +135,9 @@ impl Types<'_> {
         Some(TypeKind::Newtype(inner, rules))
     }
 
-    /// Warns of `#[default]` on a field, unless one of the struct's derives may read it. The
+    /// Rejects `#[default]` on a field, unless one of the struct's derives may read it. The
     /// attribute is meant for parameters.
-    fn warn_of_defaults(&mut self, module: ModuleId, item: &syn::ItemStruct) {
+    fn reject_defaults(&mut self, module: ModuleId, item: &syn::ItemStruct) {
         let may_read_default = |derive: String| {
             derive == "Settings" || (derive != "Default" && derive.contains("Default"))
         };
@@ -145,12 +146,10 @@ impl Types<'_> {
                 && !inspect::derives(&item.attrs).any(may_read_default)
             {
                 let help = "write `#[serde(default)]`, or `#[serde(default = \"name\")]` with a function that returns the value";
-                self.tolerate(
-                    module,
-                    attribute.span(),
-                    "`#[default]` belongs on a parameter, not on a field",
-                    help,
-                );
+                let message = "`#[default]` belongs on a parameter, not on a field";
+                // A derive of another name may read it, so a comment can allow it.
+                let finding = Finding::new(attribute.span(), message, "").with_help(help);
+                self.modules.refuse_unless_kept(module, finding);
             }
         }
     }
@@ -236,10 +235,7 @@ impl Types<'_> {
                 "`{name}` may be omitted when serialized, but is required when deserialized"
             );
             let help = "add `#[serde(default)]` to the field";
-            if serde.skip_serializing_if.is_some() && !(is_option && serde.has_adapter) {
-                return self.refuse(module, at, message, Some(help.into()));
-            }
-            self.tolerate(module, at, message, help);
+            return self.refuse(module, at, message, Some(help.into()));
         }
 
         let presence = Presence {

@@ -56,7 +56,7 @@ impl Types<'_> {
             return self.refuse(module, span, message, Some(help));
         }
         // The document then shows the Rust type, but requests aren't held to it.
-        self.tolerate(module, span, message, help);
+        self.warn(module, span, message, help);
         let previous = std::mem::replace(&mut self.is_adapted, true);
         let read = self.read_field_type(module, &field.ty);
         self.is_adapted = previous;

@@ -87,12 +87,12 @@ impl Types<'_> {
                 _ => {}
             }
 
-            self.warn_of_foreign_rule_keys(module, &name, &written);
+            self.reject_foreign_rule_keys(module, &name, &written);
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
             let span = written.name.span();
             if !adapted && is_unsatisfiable(&kind) {
                 let message = "no value satisfies this rule: `min` is greater than `max`";
-                self.tolerate(module, span, message, "swap the bounds");
+                self.reject(module, span, message, "swap the bounds");
             }
             rules.all.push(Rule {
                 kind: if adapted { RuleKind::Other } else { kind },
@@ -103,14 +103,14 @@ impl Types<'_> {
         }
     }
 
-    /// Warns of the keys that other validation crates have, such as `message = "…"`.
-    fn warn_of_foreign_rule_keys(&mut self, module: ModuleId, name: &str, written: &RuleSyntax) {
+    /// Rejects the keys that other validation crates have, such as `message = "…"`.
+    fn reject_foreign_rule_keys(&mut self, module: ModuleId, name: &str, written: &RuleSyntax) {
         let span = written.name.span();
         if ["email", "length", "range", "url"].contains(&name)
             && written.arguments.to_string().contains("message =")
         {
             let help = "remove it; a `custom(…)` rule can return a text of your own";
-            self.tolerate(module, span, "garde's rules take no `message`", help);
+            self.reject(module, span, "garde's rules take no `message`", help);
         }
 
         let tokens: Vec<_> =
@@ -125,7 +125,7 @@ impl Types<'_> {
                 ("email" | "length" | "range" | "url", "code") => "remove it",
                 _ => continue,
             };
-            self.tolerate(module, span, format!("garde's `{name}` takes no `{key}`"), help);
+            self.reject(module, span, format!("garde's `{name}` takes no `{key}`"), help);
         }
     }
 
@@ -237,7 +237,7 @@ impl Types<'_> {
             let Some(expression) = expression else {
                 if !["simple", "bytes", "chars", "graphemes", "utf16"].contains(&&*name) {
                     let help = "write `chars`, `bytes`, `graphemes` or `utf16`, or omit it";
-                    self.ignore_argument(module, written, &name, help)?;
+                    self.reject_argument(module, written, &name, help)?;
                 }
                 bounds.mode = Some(name);
                 continue;
@@ -247,7 +247,7 @@ impl Types<'_> {
             let value = if is_bound(&constant) { Some(constant) } else { None };
             if value.is_none() && ["min", "max", "equal"].contains(&&*name) {
                 let help = "write a number; a length is whole and not negative";
-                self.ignore_argument(module, written, &name, help)?;
+                self.reject_argument(module, written, &name, help)?;
             }
             match &*name {
                 "min" => bounds.min = value,
@@ -259,9 +259,9 @@ impl Types<'_> {
         Some(bounds)
     }
 
-    /// Warns of an invalid argument of a rule on a parameter. Returns `None` for a field, whose
+    /// Rejects an invalid argument of a rule on a parameter. Returns `None` for a field, whose
     /// rules garde reads itself.
-    fn ignore_argument(
+    fn reject_argument(
         &mut self,
         module: ModuleId,
         rule: &RuleSyntax,
@@ -271,8 +271,8 @@ impl Types<'_> {
         if !self.in_signature {
             return None;
         }
-        let message = format!("`{name}` of this `{}` is invalid and has no effect", rule.name);
-        self.tolerate(module, rule.name.span(), message, help);
+        let message = format!("`{name}` of this `{}` is invalid", rule.name);
+        self.reject(module, rule.name.span(), message, help);
         Some(())
     }
 
@@ -280,7 +280,7 @@ impl Types<'_> {
         let Ok(literal) = syn::parse2::<syn::LitStr>(written.arguments.clone()) else {
             if self.read_text(module, &written.arguments).is_some() {
                 let help = "write the pattern itself in quotes, or name a `static` of the type `LazyLock<regex::Regex>`";
-                self.tolerate(
+                self.reject(
                     module,
                     written.arguments.span(),
                     "garde's `pattern` takes no string constant",

@@ -93,7 +93,7 @@ impl Types<'_> {
             let finding =
                 Habit::named("#param").finding(&option[0], format_args!("#[schema({name})]"));
             let cure = Habit::of_key(&name).unwrap_or(Habit::named("#param")).cure;
-            self.modules.found(module, finding.with_help(cure).tolerated(), Reporter::Build);
+            self.modules.found(module, finding.with_help(cure).into_warning(), Reporter::Build);
         }
         is_foreign
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::diagnostics::{Diagnostic, Span};
+use crate::diagnostics::Span;
 use crate::model::types::{is_json_number, is_text};
 use crate::model::{
     Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph, is_string_union,
@@ -68,7 +68,7 @@ impl Types<'_> {
         }
     }
 
-    /// Extends `unbuffered`, `ruled` and `field_ruled` to the new types.
+    /// Extends `unbuffered` and `ruled` to the new types.
     fn mark_new_types(&mut self) {
         let unbuffered = std::mem::take(&mut self.unbuffered);
         self.unbuffered = self.spread(unbuffered, |types, def| {
@@ -79,10 +79,6 @@ impl Types<'_> {
         self.ruled = self.spread(ruled, |types, def| {
             def.garde.has_rules || has_own_rules(def) || types.dives_into_unread(def)
         });
-
-        let field_ruled = std::mem::take(&mut self.field_ruled);
-        self.field_ruled =
-            self.spread(field_ruled, |_, def| has_own_rules(def) && !def.garde.is_conditional);
     }
 
     /// Whether a `dive` leads to a type whose rules aren't in the model.
@@ -296,10 +292,10 @@ impl Types<'_> {
                     ty => ty,
                 };
                 if is_json_number(ty, &self.defs) {
-                    let message = "a client can't read a `serde_json::Number` from a header";
-                    let error = Diagnostic::error(message, *span, "");
-                    let error = error.with_help("use an `f64`, an integer or a `Decimal`");
-                    self.modules.diagnostics.push(error.tolerated());
+                    if self.options.client {
+                        let message = "a client can't read a `serde_json::Number` from a header";
+                        self.report(*span, message, "use an `f64`, an integer or a `Decimal`");
+                    }
                 } else if !is_text(ty, &self.defs) && !is_string_union(ty, &self.defs) {
                     self.report(
                         *span,

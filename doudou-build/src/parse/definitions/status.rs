@@ -5,36 +5,26 @@ use std::ops::RangeInclusive;
 use syn::spanned::Spanned;
 use syn::{Attribute, Item, LitStr, Meta};
 
-use crate::diagnostics::{Diagnostic, Reporter};
+use crate::diagnostics::Reporter;
 use crate::model::Statuses;
 use crate::parse::attributes;
 use crate::parse::attributes::statuses::{ERRORS, SEVERAL_HELP};
-use crate::parse::inspect::{self, has};
+use crate::parse::inspect::has;
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
 use crate::parse::traits::has_only_known_derives;
 
 impl Types<'_> {
-    /// Warns about a second `#[status]`. `used` names the one that applies: "first" or "last".
-    ///
-    /// It isn't an error because released versions accept it.
-    pub(crate) fn check_single_status(
-        &mut self,
-        module: ModuleId,
-        attrs: &[Attribute],
-        used: &str,
-    ) {
-        if let Some(second) =
-            attrs.iter().filter(|attribute| attribute.path().is_ident("status")).nth(1)
-        {
-            let message = format!("only the {used} `#[status]` applies");
-            let warning =
-                Diagnostic::warning(message, self.modules.span(module, second.span()), "");
-            self.modules.diagnostics.push(warning.with_help(SEVERAL_HELP));
+    /// Rejects a second `#[status]`.
+    pub(crate) fn check_single_status(&mut self, module: ModuleId, attrs: &[Attribute]) {
+        let mut statuses = attrs.iter().filter(|attribute| attribute.path().is_ident("status"));
+        if let Some(second) = statuses.nth(1) {
+            let help = format!("remove one, or {SEVERAL_HELP}");
+            self.reject(module, second.span(), "only one `#[status]` can apply", help);
         }
     }
 
-    /// Warns of a `#[status]` on a named field of an error whose status is a number, and removes it.
+    /// Rejects a `#[status]` on a named field of an error whose status is a number, and removes it.
     pub(crate) fn without_idle_status(
         &mut self,
         module: ModuleId,
@@ -48,7 +38,7 @@ impl Types<'_> {
             {
                 let message = format!("the status of `{}` is always {status}", variant.ident);
                 let help = format!("remove this, or write `#[status(\"{}XX\")]`", status / 100);
-                self.tolerate(module, idle.span(), message, help);
+                self.reject(module, idle.span(), message, help);
             }
         }
         variant
@@ -109,12 +99,9 @@ impl Types<'_> {
             return;
         }
 
-        let was_allowed = inspect::derives(attrs).any(|name| name == "Problem");
         let help = "put it on the method, or return an enum with a `#[status]` on each variant";
         for attribute in misplaced {
-            let span = self.modules.span(module, attribute.span());
-            let error = Diagnostic::error("`#[status]` has no meaning here", span, "");
-            self.modules.diagnostics.push(error.with_help(help).tolerated_if(was_allowed));
+            self.reject(module, attribute.span(), "`#[status]` has no meaning here", help);
         }
     }
 }

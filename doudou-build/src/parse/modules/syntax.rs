@@ -51,8 +51,8 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
         // Skips the opening quote of the literal.
         span = span.part(within.start + 1..within.end + 1);
     }
-    let diagnostic = Diagnostic::error(finding.message, span, finding.label);
-    let mut diagnostic = diagnostic.by(reporter).tolerated_if(finding.is_tolerated);
+    let mut diagnostic = Diagnostic::error(finding.message, span, finding.label).by(reporter);
+    diagnostic.severity = finding.severity;
     diagnostic.help = finding.help;
     diagnostic
 }

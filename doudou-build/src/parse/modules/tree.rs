@@ -228,6 +228,12 @@ impl Modules {
         self.diagnostics.push(to_diagnostic(self.file(module), finding, reporter));
     }
 
+    /// Reports an error that the comment `// doudou: keep` can lift.
+    pub(crate) fn refuse_unless_kept(&mut self, module: ModuleId, finding: Finding) {
+        let error = to_diagnostic(self.file(module), finding, Reporter::Build);
+        self.diagnostics.push(error.unless_kept());
+    }
+
     /// Lists the modules that have a file, parents before their children.
     pub fn ids(&self) -> impl Iterator<Item = ModuleId> + use<> {
         // The ids are collected, so that the caller may change the tree while it iterates.

@@ -20,13 +20,6 @@ impl Types<'_> {
         ruled
     }
 
-    /// Whether the type, or a type nested in it, has rules on serialized fields.
-    pub(crate) fn has_field_rules(&self, ty: &Type) -> bool {
-        let mut ruled = false;
-        ty.each_named(&mut |id| ruled |= self.field_ruled[id.0]);
-        ruled
-    }
-
     /// Checks that the rules of every request type are enforced.
     pub(crate) fn check_requests(&mut self, methods: &[Method]) {
         let params = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
@@ -39,21 +32,19 @@ impl Types<'_> {
         }
     }
 
-    /// Warns of rules in a package that leaves the runtime's feature `garde` off. Returns whether
-    /// they must compile without it, because a released version ignored them all.
-    pub(crate) fn check_garde_feature(&mut self, methods: &[Method]) -> bool {
+    /// Warns of rules in a package that leaves the runtime's feature `garde` off. The generated code
+    /// doesn't compile without it, but another package may enable it.
+    pub(crate) fn check_garde_feature(&mut self, methods: &[Method]) {
         if !self.options.omits_garde {
-            return false;
+            return;
         }
         let mut params = methods.iter().flat_map(|method| &method.params);
-        let first = params
-            .clone()
-            .find(|param| !param.rules.all.is_empty() || self.has_rules(&param.ty.ty));
-        let Some(first) = first else { return false };
+        let first =
+            params.find(|param| !param.rules.all.is_empty() || self.has_rules(&param.ty.ty));
+        let Some(first) = first else { return };
         let message = "no rule is checked without doudou-rt's feature `garde`";
         let help = "run `cargo add doudou-rt --features garde`";
         self.modules.diagnostics.push(Diagnostic::warning(message, first.span, "").with_help(help));
-        params.all(|param| param.rules.all.is_empty() && !self.has_field_rules(&param.ty.ty))
     }
 
     /// Reports a map whose key type has rules, because garde visits only the values.
@@ -63,9 +54,7 @@ impl Types<'_> {
             if matches!(ty, Type::Map(key, _) if self.has_rules(key)) {
                 let message = "the rules of a map's keys are never checked";
                 let help = "use a key type without rules, or a list of structs";
-                return Some(
-                    Diagnostic::error(message, outer.span, "").with_help(help).tolerated(),
-                );
+                return Some(Diagnostic::error(message, outer.span, "").with_help(help));
             }
             ty = inner;
         }
@@ -90,8 +79,7 @@ impl Types<'_> {
             }
             let message = format!("the rules of the type of `{name}` are never checked");
             let error = Diagnostic::error(message, ty.span, "")
-                .with_help("put `#[garde(dive)]` on the field")
-                .tolerated_if(!self.has_field_rules(&ty.ty));
+                .with_help("put `#[garde(dive)]` on the field");
             self.modules.diagnostics.push(error);
         }
     }
@@ -109,7 +97,7 @@ impl Types<'_> {
         };
         let message = format!("the rules of `{}` are never checked", def.name);
         let error = Diagnostic::error(message, def.span, "").with_help(help);
-        self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
+        self.modules.diagnostics.push(error);
     }
 
     /// Lists the parts of a type that have no `#[garde(dive)]`, in declaration order.

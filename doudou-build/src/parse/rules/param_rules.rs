@@ -49,11 +49,10 @@ impl Types<'_> {
 
     /// Returns the reason why generated code could not apply the rules of a parameter's type.
     pub(crate) fn check_type_rules(&mut self, ty: &TypeRef) -> Option<Diagnostic> {
-        let error = match self.unreachable_rules(ty) {
-            Some((message, help)) => Diagnostic::error(message, ty.span, "").with_help(help),
-            None => self.missing_context(ty)?,
-        };
-        Some(error.tolerated_if(!self.has_field_rules(&ty.ty)))
+        match self.unreachable_rules(ty) {
+            Some((message, help)) => Some(Diagnostic::error(message, ty.span, "").with_help(help)),
+            None => self.missing_context(ty),
+        }
     }
 
     /// Reports a type whose rules need a context that the server can't create.
@@ -67,17 +66,21 @@ impl Types<'_> {
 
         let ContextWithoutDefault { name: context, is_certain } =
             self.context_without_default(id)?;
-        let def = &self.defs[id.0];
-        let is_enforced = self.field_ruled[id.0] && def.validates && !def.garde.is_uncertain;
-        let message = if !is_enforced {
-            format!("the rules of this type are checked only if `{context}` has `Default`")
-        } else if is_certain {
-            format!("the server can't create `{context}`, the garde context of this type")
+        let diagnostic = if is_certain {
+            let message =
+                format!("the server can't create `{context}`, the garde context of this type");
+            Diagnostic::error(message, param.span, "")
+        } else if self.defs[id.0].garde.is_uncertain {
+            // The generated code for such a type compiles whether or not its rules can run.
+            let message =
+                format!("the rules of this type are checked only if `{context}` has `Default`");
+            Diagnostic::warning(message, param.span, "")
         } else {
+            // rustc reports a context that lacks `Default`.
             return None;
         };
         let help = format!("implement `Default` for `{context}`, or validate in the method");
-        Some(Diagnostic::error(message, param.span, "").with_help(help).tolerated_if(!is_enforced))
+        Some(diagnostic.with_help(help))
     }
 
     /// Returns the error of the first rule that can't be applied. `subject` names the value in it.
@@ -112,14 +115,9 @@ impl Types<'_> {
             return self.check_rules(rules, &format!("a value in {subject}"), item, item_wrappers);
         }
 
-        // Such a pattern compiles, and at worst fails the requests of its own method.
-        if let Some((message, help)) = invalid_pattern(rule) {
-            let error = Diagnostic::error(message, rule.span, "").with_help(help);
-            self.modules.diagnostics.push(error.tolerated());
-        }
-
         let (message, help) = self
             .wrong_type(rule, subject, ty, wrappers)
+            .or_else(|| invalid_pattern(rule))
             .or_else(|| wrong_arguments(rule, &self.options.dependencies))
             .or_else(|| self.private_function(rule))
             .or_else(|| self.missing_function(rule))
@@ -369,7 +367,8 @@ fn invalid_pattern(rule: &Rule) -> Option<Mismatch> {
             _ => return None,
         },
     };
-    let help = "use the syntax of the `regex` crate, or write `custom(crate::function)`";
+    let help = "use syntax that both the `regex` crate and JavaScript have, or write \
+                `custom(crate::function)`";
     Some((format!("invalid pattern: {reason}"), help.to_owned()))
 }
 

@@ -9,7 +9,6 @@ use crate::parse::attributes::serde::{self, On, SerdeAttributes};
 use crate::parse::attributes::{self, Target, envelope, statuses};
 use crate::parse::cfg;
 use crate::parse::definitions::enums::{of_variant, variant_name};
-use crate::parse::finding::Finding;
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, has, is_marked, last_name, name_span};
 use crate::parse::modules::{ItemId, ModuleId, Resolved, segments_of};
@@ -184,7 +183,7 @@ impl Types<'_> {
         if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
             let message = "a variant without `#[status]` sends no body or headers of its own";
             let help = "give the variant a status: `#[status(500)]`";
-            self.tolerate(module, variant.ident.span(), message, help);
+            self.reject(module, variant.ident.span(), message, help);
         }
     }
 
@@ -198,7 +197,7 @@ impl Types<'_> {
         status: &syn::Attribute,
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
-        self.check_single_status(module, &variant.attrs, "first");
+        self.check_single_status(module, &variant.attrs);
         let (status, envelope_code) = match envelope::split_code(status) {
             Ok(split) => split,
             Err(finding) => {
@@ -296,23 +295,15 @@ impl Types<'_> {
         fields
     }
 
-    /// Reports garde's rules, custom formats and serde's `skip` attributes on a field of an error.
+    /// Rejects garde's rules, custom formats and `skip_deserializing` on a field of an error.
     fn check_problem_member_attributes(&mut self, module: ModuleId, attrs: &[syn::Attribute]) {
         self.reject_attributes(module, attrs, &["garde"]);
 
         let written = serde::read(attrs, On::Field, &mut Vec::new());
-        let unsupported =
-            written.custom_format().or(written.skip_serializing).or(written.skip_deserializing);
-        let Some(span) = unsupported else { return };
-        let message = match written.skip_serializing {
-            Some(_) => "this attribute isn't supported on the fields of an error",
-            None => "this attribute has no effect on the fields of an error",
-        };
-        let finding =
-            Finding::new(span, message, "").with_help("remove it, or move the field into a struct");
-        // The client can't create a variant with a field that is skipped.
-        let finding = if written.skips() { finding } else { finding.tolerated() };
-        self.modules.found(module, finding, Reporter::Build);
+        if let Some(span) = written.custom_format().or(written.skip_deserializing) {
+            let message = "this attribute isn't supported on the fields of an error";
+            self.reject(module, span, message, "remove it, or move the field into a struct");
+        }
     }
 }
 

@@ -96,8 +96,8 @@ impl Types<'_> {
         let Ok(file) = self.modules.sources.read(path) else { return };
 
         for Mistake { bytes, message, help } in check.mistakes {
-            let error = Diagnostic::error(message, Span::new(file, bytes), "").with_help(help);
-            self.modules.diagnostics.push(error.tolerated());
+            let warning = Diagnostic::warning(message, Span::new(file, bytes), "");
+            self.modules.diagnostics.push(warning.with_help(help));
         }
         for ((start, end), HabitUse { name, habit, .. }) in check.habits {
             let message = format!("`{name}` {}", habit.problem);

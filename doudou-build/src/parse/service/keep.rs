@@ -27,7 +27,7 @@ impl Types<'_> {
 
     /// Warns of code that may have a purpose outside the service, unless a comment says so.
     pub(super) fn warn_unless_kept(&mut self, span: Span, message: String, cure: &str) {
-        self.push_unless_kept(Diagnostic::error(message, span, "").with_help(cure).tolerated());
+        self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(cure));
     }
 
     /// Adds a warning, with the way to silence it in its help.

@@ -189,7 +189,7 @@ fn read_method(
     syntax: &MethodSyntax<'_>,
     options: &Options,
 ) -> Option<Method> {
-    types.check_single_status(module, &syntax.function.attrs, "last");
+    types.check_single_status(module, &syntax.function.attrs);
     let sig = &syntax.function.sig;
     let name = ident_text(&sig.ident);
     let span = types.modules.span(module, sig.ident.span());
@@ -288,7 +288,7 @@ struct MethodRoute {
     route_span: Span,
 }
 
-/// Returns the route of a method's attribute, or else derives one from the method's name. Warns of
+/// Returns the route of a method's attribute, or else derives one from the method's name. Reports
 /// a route that is probably unintended.
 fn read_route(
     types: &mut Types<'_>,
@@ -298,8 +298,8 @@ fn read_route(
     style: RouteStyle,
 ) -> MethodRoute {
     if let Some(route) = &syntax.route {
-        if let Some(warning) = &route.warning {
-            types.modules.found(module, warning.clone(), Reporter::Build);
+        if let Some(finding) = &route.foreign_literal {
+            types.modules.refuse_unless_kept(module, finding.clone());
         }
         let route_span = types.modules.span(module, route.span);
         return MethodRoute { verb: route.verb, path: route.path.clone(), route_span };
@@ -332,14 +332,14 @@ fn warn_of_misleading_name(
                 "for {}, write `#[{prefix}(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`",
                 prefix.to_uppercase()
             );
-            types.tolerate(module, ident.span(), message, help);
+            types.warn(module, ident.span(), message, help);
         }
     }
 
     if name.contains(char::is_uppercase) {
         let message = format!("`{name}` has the route `{} {path}`", verb.as_str());
         let help = "write the name in snake case, as in `get_book`, or add a route attribute";
-        types.tolerate(module, ident.span(), message, help);
+        types.warn(module, ident.span(), message, help);
     }
 }
 
@@ -358,9 +358,8 @@ fn wire_name_of(
     None
 }
 
-/// Reports the placeholders whose parameter has another location. A server ignores their values,
-/// but a client has none to send. So this is an error, and returns `None`, only if the client is
-/// generated.
+/// Rejects the placeholders whose parameter has another location: the server would ignore their
+/// values. Returns `None` after an error.
 fn check_placeholders(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -375,11 +374,7 @@ fn check_placeholders(
         {
             let message = format!("`{name}` is in the path, but its attribute puts it elsewhere");
             let help = format!("remove the attribute, or remove `{{{name}}}` from the path");
-            if types.options.client {
-                result = types.refuse(module, param.ident.span(), message, Some(help));
-            } else {
-                types.tolerate(module, param.ident.span(), message, help);
-            }
+            result = types.refuse(module, param.ident.span(), message, Some(help));
         }
     }
     result

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::diagnostics::{Diagnostic, Span};
+use crate::diagnostics::{Diagnostic, Severity, Span};
 use crate::model::names::unique;
 use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
@@ -43,9 +43,8 @@ pub(crate) fn place_params(
         let mistake = misplacement
             .or_else(|| types.check_param_rules(&name, ty, &rules))
             .or_else(|| types.check_type_rules(ty));
-        let is_checkable = mistake.is_none();
         if let Some(mistake) = mistake {
-            is_valid &= mistake.is_tolerated;
+            is_valid &= mistake.severity == Severity::Warning;
             types.modules.diagnostics.push(mistake);
         }
         types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
@@ -68,7 +67,7 @@ pub(crate) fn place_params(
             place,
             ty: ty.clone(),
             rules,
-            is_checkable,
+            is_checkable: true,
             limit: param.limit,
             separator: param.place.as_ref().and_then(|place| place.separator),
             is_multipart: param.place.as_ref().is_some_and(|place| place.is_multipart),
@@ -116,7 +115,7 @@ fn default_of_field(types: &mut Types<'_>, field: &Field) -> Option<Value> {
     default
 }
 
-/// Warns of a `serde_json::Number` in a location where it would be read from text.
+/// Rejects a `serde_json::Number` in a location where it would be read from text.
 fn unreadable_number(place: Place, ty: &TypeRef, defs: &[TypeDef]) -> Option<Diagnostic> {
     let parts = match (place, &ty.ty) {
         (Place::Body | Place::Part, _) => return None,
@@ -126,7 +125,7 @@ fn unreadable_number(place: Place, ty: &TypeRef, defs: &[TypeDef]) -> Option<Dia
     let number = parts.into_iter().find(|part| is_json_number(part.ty.item(), defs))?;
     let message = "a `serde_json::Number` can't be read from text: a request with one gets a 400";
     let help = "take an `f64`, an integer or a `Decimal`";
-    Some(Diagnostic::error(message, number.span, "").with_help(help).tolerated())
+    Some(Diagnostic::error(message, number.span, "").with_help(help))
 }
 
 /// Replaces a `serde_json::Number` or an untagged enum of scalars with a string, unless the

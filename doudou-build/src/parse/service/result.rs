@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use syn::Item;
 
-use crate::diagnostics::{Diagnostic, Reporter};
+use crate::diagnostics::Reporter;
 use crate::model::{TypeRef, ident_text};
 use crate::parse::contract::{MethodSyntax, is_unit, no_result};
 use crate::parse::finding::Finding;
@@ -77,24 +77,10 @@ impl Types<'_> {
 
         // The error type is read even if the output is invalid, so that its mistakes are reported.
         let error = match error {
-            Some(error) => self.read_written_error(&error).ok()?,
+            Some(error) => self.read_error(error.module, &error.ty).ok()?,
             None => None,
         };
         Some((output?, error))
-    }
-
-    /// Reads the `E` of a result. `Ok(None)` is the runtime's own error.
-    fn read_written_error(&mut self, error: &Written) -> Result<Option<usize>, ()> {
-        let diagnostics_before = self.modules.diagnostics.len();
-        let read = self.read_error(error.module, &error.ty);
-        // A released version didn't read the aliases of other crates, so an invalid error type in
-        // one of them is only a warning.
-        if read.is_err() && self.modules.dependency(error.module).is_some() {
-            let reported = self.modules.diagnostics.split_off(diagnostics_before);
-            self.modules.diagnostics.extend(reported.into_iter().map(Diagnostic::tolerated));
-            return Ok(None);
-        }
-        read
     }
 
     /// Expands the aliases of a method's return type. Returns `T`, and `E` if it is written.
@@ -176,7 +162,7 @@ impl Types<'_> {
             if self.modules.compiles_output() {
                 return Err(finding);
             }
-            self.modules.found(module, finding.tolerated(), Reporter::Build);
+            self.modules.found(module, finding.into_warning(), Reporter::Build);
         }
         Ok(())
     }

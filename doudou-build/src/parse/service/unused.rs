@@ -153,7 +153,7 @@ impl Types<'_> {
                 if self.modules.dependency(module).is_some() {
                     help += &format!(". If it means something else, {}", macros::harmless(&name));
                 }
-                let warning = Diagnostic::error(message, span, "").with_help(help).tolerated();
+                let warning = Diagnostic::warning(message, span, "").with_help(help);
                 self.push_unless_kept(warning.of_macro(&name));
             }
         }

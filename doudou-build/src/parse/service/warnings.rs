@@ -125,8 +125,8 @@ impl Types<'_> {
                 if !is_known && !is_exempt(attribute) && seen.insert(name.clone()) {
                     let habit = Habit::find(&format!("#{name}")).unwrap_or(Habit::named("+macro"));
                     let message = format!("`#[{}]` {}", path.join("::"), habit.problem);
-                    let warning = Diagnostic::error(message, span, "").with_help(habit.cure);
-                    self.push_unless_kept(warning.tolerated().of_macro(&name));
+                    let warning = Diagnostic::warning(message, span, "").with_help(habit.cure);
+                    self.push_unless_kept(warning.of_macro(&name));
                 }
             }
         }
@@ -199,7 +199,7 @@ impl Types<'_> {
                 method.verb.as_str(),
                 method.path
             );
-            let warning = Diagnostic::error(message, method.span, "").tolerated().about("route");
+            let warning = Diagnostic::warning(message, method.span, "").about("route");
             self.push_unless_kept(warning.with_help(format!("write `#[{verb}({path:?})]`")));
         }
     }
@@ -234,7 +234,7 @@ impl Types<'_> {
                 && is_async_trait(&self.modules.item(id))
             {
                 let finding = Habit::named("supertrait").finding(bound, last_name(&bound.path));
-                self.modules.found(module, finding.tolerated(), Reporter::Build);
+                self.modules.found(module, finding.into_warning(), Reporter::Build);
             }
         }
     }
@@ -275,8 +275,8 @@ impl Types<'_> {
                     _ => "query",
                 };
                 let help = format!("{cure}. If it is right as it is, write `#[{place}]` before it");
-                let error = Diagnostic::error(message, param.span, "").with_help(help);
-                self.modules.diagnostics.push(error.tolerated());
+                let warning = Diagnostic::warning(message, param.span, "").with_help(help);
+                self.modules.diagnostics.push(warning);
             }
         }
     }

@@ -80,7 +80,7 @@ impl Types<'_> {
         if name == "time::OffsetDateTime" {
             let message = "an `OffsetDateTime` is sent as `2026-01-05 09:00:00.0 +00:00:00`, which few clients read";
             let help = "for RFC 3339, make it a field with `#[serde(with = \"time::serde::rfc3339\")]`; an `Option` needs `default` and `rfc3339::option`";
-            self.tolerate(module, path.span(), message, help);
+            self.warn(module, path.span(), message, help);
         }
         Some(())
     }
@@ -238,7 +238,7 @@ impl Types<'_> {
             return self.refuse(module, span, message, Some(help.into()));
         }
         if let Some((message, help)) = super::extern_check::problem(declared, name) {
-            self.tolerate(module, span, message, help);
+            self.reject(module, span, message, help);
         }
         Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
     }

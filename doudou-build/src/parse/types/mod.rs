@@ -352,7 +352,6 @@ impl Types<'_> {
         let validates = self.derived_traits(id.0, attrs).iter().any(|name| name == "Validate");
         let mut garde = garde::options(attrs);
         garde.has_rules |= self.modules.is_validated_by_hand(id.0, &name);
-        garde.is_conditional = inspect::any_attributes(item, cfg::is_conditional);
         garde.is_uncertain = inspect::any_attributes(item, cfg::is_uncertain);
 
         self.known.insert(key, number);

@@ -4,6 +4,8 @@
 //! Each run of the build script starts it afresh, and cargo then recompiles the package.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use proc_macro2::{LineColumn, Span, TokenStream, TokenTree};
@@ -14,6 +16,7 @@ use syn::ItemTrait;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::model::{Service, ident_text};
 use crate::source::same_file;
+use crate::write::HEADER;
 
 /// The name of the index in `OUT_DIR`.
 pub(crate) const FILE: &str = "doudou-build.json";
@@ -112,8 +115,32 @@ pub struct Inclusion {
 /// Finds the generated file for the name that `include_service!` was given.
 ///
 /// # Errors
-/// Returns a message for the user if the build script generated no such file.
+/// Returns a message for the user if the build script generated no such file, or generated it with
+/// another version of this crate than that of the runtime's macros.
 pub fn inclusion(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, String> {
+    let inclusion = find(out_dir, written)?;
+    if let Some(out_dir) = out_dir {
+        check_version(&out_dir.join(&inclusion.file))?;
+    }
+    Ok(inclusion)
+}
+
+/// Refuses a file that another version generated. rustc reports a file that can't be read.
+fn check_version(file: &Path) -> Result<(), String> {
+    let own = env!("CARGO_PKG_VERSION");
+    let mut header = String::new();
+    let _ = File::open(file).and_then(|file| BufReader::new(file).read_line(&mut header));
+    match header.strip_prefix(HEADER).and_then(|rest| rest.split(' ').next()) {
+        Some(other) if other != own => Err(format!(
+            "doudou-build {other} has generated this service, but doudou-rt is {own}\n\
+             help: give both the same version in Cargo.toml"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Looks up a name in the index, or among the files in `OUT_DIR`.
+fn find(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, String> {
     let stem = written.strip_suffix(".rs").unwrap_or(written);
     let call = format!("doudou_build::compile(\"{stem}.rs\");");
     let Some(out_dir) = out_dir else {

@@ -1,7 +1,5 @@
 //! Generates the services of the golden cases and of the `language` tests.
 
-#[path = "tests/contract/released/declarations/options.rs"]
-mod declarations;
 #[path = "tests/contract/language/build/mod.rs"]
 mod language;
 #[path = "tests/limits/random_types.rs"]
@@ -22,18 +20,7 @@ fn main() -> std::io::Result<()> {
         }
     }
     typescript();
-    released()?;
     limits()
-}
-
-/// Generates the services with mistakes. `compile` would print their warnings at every build.
-fn released() -> std::io::Result<()> {
-    for name in ["svc", "alone"] {
-        println!("cargo::rerun-if-changed=tests/contract/released/declarations/{name}.rs");
-        let output = declarations::builder(name).try_compile(format!("{name}.rs"));
-        output.map_err(|error| std::io::Error::other(error.to_string()))?;
-    }
-    Ok(())
 }
 
 /// Generates the services that only the TypeScript client calls.

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::model::Service;
-use doudou_build::syntax::{Modules, Resolved, package_settings};
+use doudou_build::syntax::{Modules, Resolved};
 use doudou_build::tooling::{self, OtherPackage};
 use doudou_build::{Builder, Diagnostics, Error, Severity};
 use proc_macro2::TokenStream;
@@ -19,19 +19,7 @@ pub enum Purpose<'a> {
     /// A copy for another repository, with the client of the trait of this name.
     Copy(&'a str),
     /// A crate in the same workspace, with the client and the mock of every service.
-    Link {
-        /// Whether `.later` fails on a mock as it would on the real client.
-        strict_mocks: bool,
-    },
-}
-
-/// The key in `[package.metadata.doudou]` of a client crate that makes its mocks strict. Crates of
-/// earlier releases lack it, and their tests use `.later` on mocks without an outbox.
-pub const STRICT_MOCKS: &str = "strict-mocks";
-
-/// Whether the client crate in a folder asks for strict mocks.
-pub fn has_strict_mocks(folder: &Path) -> bool {
-    package_settings(folder).iter().any(|(key, value)| key == STRICT_MOCKS && value == "true")
+    Link,
 }
 
 /// The code of a client crate.
@@ -134,8 +122,8 @@ impl Client {
         let mut needs = TokenStream::new();
         for (index, Generated { service, mut file, .. }) in clients.into_iter().enumerate() {
             stand_ins.extend(stand_in::declare(&mut tree, &service, &package.dependencies())?);
-            if let Purpose::Link { strict_mocks } = purpose {
-                mock::add(&mut file, &service, &package.runtime(), strict_mocks);
+            if matches!(purpose, Purpose::Link) {
+                mock::add(&mut file, &service, &package.runtime());
                 let runtime = format_ident!("{}", package.runtime());
                 if service.has_callers() {
                     modules.extend(quote!(::#runtime::with_identity!();));

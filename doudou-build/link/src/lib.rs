@@ -20,7 +20,7 @@ pub use script::client_of;
 #[doc(hidden)]
 pub mod tooling {
     pub use crate::build_script::{Invocation, read as read_build_script};
-    pub use crate::client::{Client, Purpose, STRICT_MOCKS, has_strict_mocks};
+    pub use crate::client::{Client, Purpose};
     pub use crate::strip::for_client;
 
     /// Reads the attributes of Rust items.

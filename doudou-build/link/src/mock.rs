@@ -13,8 +13,8 @@ use syn::{
 };
 
 /// Adds the type `NameClientMock`, and makes the client's methods ask it first. `runtime` is the
-/// name of doudou-rt. A strict mock also builds the real request, to learn whether it can be stored.
-pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_strict: bool) {
+/// name of doudou-rt. The mock also builds the real request, to learn whether it can be stored.
+pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str) {
     let runtime = format_ident!("{runtime}");
     let client = format_ident!("{}Client", service.name);
     let mock = format_ident!("{}ClientMock", service.name);
@@ -41,7 +41,7 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
             }
         });
 
-        let branch = mock_branch(method, service, &runtime, &mock, is_strict);
+        let branch = mock_branch(method, service, &runtime, &mock);
         method.block.stmts.insert(0, branch);
     }
 
@@ -49,13 +49,7 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
 }
 
 /// Returns the first statement of a client's method, which answers the call if there is a mock.
-fn mock_branch(
-    method: &ImplItemFn,
-    service: &Service,
-    runtime: &Ident,
-    mock: &Ident,
-    is_strict: bool,
-) -> Stmt {
+fn mock_branch(method: &ImplItemFn, service: &Service, runtime: &Ident, mock: &Ident) -> Stmt {
     let name = &method.sig.ident;
     let names = parameters(method).map(|parameter| &parameter.pat);
     let missing = format!(
@@ -63,23 +57,18 @@ fn mock_branch(
          `{mock}::new()`"
     );
 
-    let mut real = TokenStream::new();
-    let mut check = TokenStream::new();
-    if is_strict {
-        // The real request takes copies, because the test's closure still needs the arguments.
-        let declared = service.methods.iter().filter(|declared| *name == declared.ident);
-        let copies = declared.flat_map(|declared| &declared.params).filter_map(copy);
-        let body = &method.block;
-        real = quote!(let __real = { #(#copies)* #body };);
-        check = quote!(.stored_like(__real));
-    }
+    // The real request takes copies, because the test's closure still needs the arguments.
+    let declared = service.methods.iter().filter(|declared| *name == declared.ident);
+    let copies = declared.flat_map(|declared| &declared.params).filter_map(copy);
+    let body = &method.block;
 
     // No parameter has these names: they would be `__mock` and `__real` on the wire.
     parse_quote! {
         if let ::core::option::Option::Some(__mock) = self.client.mock::<#mock>() {
             let __mock = __mock.#name.clone();
-            #real
-            return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*)) #check;
+            let __real = { #(#copies)* #body };
+            return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*))
+                .stored_like(__real);
         }
     }
 }

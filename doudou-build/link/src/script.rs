@@ -10,7 +10,7 @@ use std::{env, fs};
 use doudou_build::syntax::write_if_changed;
 use doudou_build::tooling::OtherPackage;
 
-use crate::client::{Client, Purpose, has_strict_mocks};
+use crate::client::{Client, Purpose};
 
 /// Generates the clients and the mocks of the package in `folder`, which is relative to the package
 /// that is being built. Cargo repeats this whenever the other package's source changes.
@@ -35,8 +35,7 @@ fn run(folder: &Path) -> Result<(), String> {
     fs::create_dir_all(&scratch).map_err(|error| format!("can't write to OUT_DIR: {error}"))?;
 
     let mut client = Client::default();
-    let purpose = Purpose::Link { strict_mocks: has_strict_mocks(&client_folder) };
-    let code = client.read(&package, purpose, &scratch).and_then(|()| {
+    let code = client.read(&package, Purpose::Link, &scratch).and_then(|()| {
         check_dependencies(&client, &client_folder, package.name())?;
         syn::parse2(client.code.clone()).map_err(|error| error.to_string())
     });

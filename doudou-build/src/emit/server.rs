@@ -26,6 +26,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     let server = Server::new(service, type_name(service));
     let dispatch = Dispatch::new(&server);
 
+    push_version_check(code);
     push_routes(service, code);
     dispatch.push_operations(code);
     server.push_type(products, code);
@@ -41,6 +42,16 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
         decode::emit(service, method, code);
         replies::encode::push_function(service, method, code);
     }
+}
+
+/// Emits a constant that fails to compile with another version of the runtime.
+fn push_version_check(code: &mut Code) {
+    let version = env!("CARGO_PKG_VERSION");
+    // A runtime that lacks the function has no message, but rustc quotes the line with its comment.
+    lines!(
+        code,
+        "\nconst _: () = ::doudou_rt::codec::require_same_version({version:?}); // Use doudou-rt {version}."
+    );
 }
 
 /// Emits the route table `ROUTES`, and the `LOOKUP` that searches it.

@@ -21,18 +21,17 @@ pub(super) fn service_function(service: &Service) -> String {
     let accepted = Definitions::new(&aliased);
     let mut tools = String::new();
     for (index, name, method) in service.tools() {
-        // The first line is the entry of `tools/list`. The second is the schema that the server
-        // checks a call against.
-        let definition = definitions.of(name, method) + "\n" + &accepted.arguments(service, method);
         tools += &format!(
             "{MODULE}::Tool {{
                 name: {name:?},
                 route: &ROUTES[{index}],
                 definition: {definition},
+                schema: {schema},
                 arguments: &[\n{arguments}],
                 output: {MODULE}::Output::{output},
             }},\n",
-            definition = literal(&definition),
+            definition = literal(&definitions.of(name, method)),
+            schema = literal(&accepted.arguments(service, method)),
             arguments = method.arguments(service).iter().map(line).collect::<String>(),
             output = output(service, method),
         );

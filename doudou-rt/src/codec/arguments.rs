@@ -12,7 +12,6 @@ use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::Rejection;
-pub(crate) use super::body::FORM;
 use super::passed::Passed;
 use crate::path::template::last_separator;
 use crate::service::arguments::Arity;
@@ -111,21 +110,20 @@ pub(crate) fn append_api_keys(pairs: &mut String, route: &Route, query: &str) {
     form_urlencoded::Serializer::for_suffix(pairs, 0).extend_pairs(keys);
 }
 
-/// Appends a value, or an item of a list, to a query or form of at most `longest` bytes. The server
+/// Appends a value, or an item of a list, to a query of at most [`LONGEST`] bytes. The server
 /// accepts a pair per item for every list.
 pub(crate) fn append(
     query: &mut String,
     name: &str,
     arity: Arity,
     text: &str,
-    longest: usize,
 ) -> Result<(), Rejection> {
     if let Arity::List { separator: Some(separator), .. } = arity
         && (text.is_empty() || text.contains(separator))
     {
         return Err(refuse(name, &format!("has an item that is empty or contains `{separator}`")));
     }
-    if query.len() + text.len() > longest {
+    if query.len() + text.len() > LONGEST {
         return Err(too_long(name));
     }
 

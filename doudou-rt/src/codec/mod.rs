@@ -54,6 +54,8 @@ pub use crate::error::ErrorFormat;
 pub use crate::path::canonical;
 pub use crate::service::RouteError;
 #[doc(hidden)]
+pub use crate::service::version::require_same_version;
+#[doc(hidden)]
 pub use ::bytes::Bytes;
 #[doc(hidden)]
 pub use authenticate::{admit, admit_with_validity, authenticate, known};
@@ -85,13 +87,13 @@ pub use lookup::{Lookup, entry};
 #[doc(hidden)]
 pub use media_type::{check_media_type, check_text_type};
 #[doc(hidden)]
-pub use multipart::{Multipart, Part, PartKind, body_or_parts, multipart, optional_multipart};
+pub use multipart::{Multipart, Part, PartKind, multipart};
 #[doc(hidden)]
 pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
     cookie, cookie_alike, header, headers, items, list, optional, pairs, path, path_rest, query,
-    query_flattened, query_without, required, sent_items,
+    required, sent_items,
 };
 #[doc(hidden)]
 pub use place::Place;
@@ -99,7 +101,7 @@ pub use rejection::Rejection;
 #[doc(hidden)]
 pub use rejection::failed;
 #[doc(hidden)]
-pub use reply::{Answer, answer, answer_empty, empty, reply};
+pub use reply::{Answer, empty, reply};
 #[cfg(any(feature = "grpc", feature = "mcp"))]
 pub(crate) use strict::exact_integer;
 #[doc(hidden)]
@@ -111,28 +113,6 @@ pub use urlencoded::{Encoded, form_fields, query_fields};
 pub use valid::{Checkable, Findings, Name, Names, Survey, Unchecked};
 #[doc(hidden)]
 pub use {crate::error::of_cause, rejection::with_invalid_status};
-
-/// The former name of [`Rejection`].
-#[deprecated(note = "renamed to `Rejection`")]
-pub type Failure = Rejection;
-
-/// The former name of `BodyKind`.
-#[deprecated(note = "renamed to `BodyKind`")]
-pub type Takes = BodyKind;
-
-/// The former name of [`RouteError`]. A type alias would break `use Miss::NotFound`.
-pub use crate::service::RouteError as Miss;
-
-/// [`ErrorFormat`] in the generated code of earlier releases.
-#[doc(hidden)]
-pub type Envelope = ErrorFormat;
-
-/// [`ErrorFormat::Custom`] in the generated code of earlier releases.
-#[doc(hidden)]
-#[expect(non_snake_case, reason = "that code calls it as the constructor of a tuple struct")]
-pub const fn Envelope(encode: fn(crate::Problem) -> crate::Response) -> ErrorFormat {
-    ErrorFormat::Custom(encode)
-}
 
 /// Imports all items of the parent module. A program may forbid clippy's `wildcard_imports`, which
 /// doesn't look into this macro.

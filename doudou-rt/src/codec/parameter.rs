@@ -4,7 +4,7 @@ use super::place::{Place, conflict, invalid, missing, not_utf8};
 use super::text::{self, TextError};
 use super::{Rejection, urlencoded, warnings};
 use crate::Problem;
-use crate::body::shape::{Member, find_member};
+use crate::body::shape::Member;
 use crate::context::input::mark_private;
 use crate::path::template::check_rest;
 use crate::service::RouteError;
@@ -202,27 +202,11 @@ pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_,
 ///
 /// 400 when a field is missing or has a wrong value.
 pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
-    query_flattened(query, &[])
-}
-
-/// Like [`query`], for a struct that flattens others. `members` lists the fields of them all, in
-/// the order in which serde reads them.
-///
-/// # Errors
-///
-/// 400 when a field is missing or has a wrong value.
-pub fn query_flattened<T: DeserializeOwned>(
-    query: Option<&str>,
-    members: &[Member],
-) -> Result<T, Rejection> {
     let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
     let mut pairs: Vec<_> = fields.map(|(name, value)| decode_pair(name, value)).collect();
-    if !members.is_empty() {
-        pairs.retain(|(name, _)| find_member(members, name.as_bytes()).is_some());
-    }
     // The values of one name must be adjacent. The sort is stable, so they keep their order.
     pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
-    read_struct(members, pairs, &[])
+    read_struct(&[], pairs, &[])
 }
 
 /// Decodes a field of a query. If its name or its value isn't UTF-8, the value is `None`.
@@ -264,23 +248,6 @@ pub(super) fn read_struct<T: DeserializeOwned>(
         Some(field) => Err(invalid(Place::Query, &field, &message)),
         None => Err(Problem::new(400).with_detail(format_args!("query: {message}")).into()),
     }
-}
-
-/// Like [`query`], but ignores the fields `keys`, which hold credentials.
-///
-/// # Errors
-///
-/// 400 when a field is missing or has a wrong value.
-pub fn query_without<T: DeserializeOwned>(
-    text: Option<&str>,
-    keys: &[&str],
-) -> Result<T, Rejection> {
-    // The names are compared after decoding, but the other fields stay encoded.
-    let is_key =
-        |field: &str| urlencoded::query_fields(Some(field)).any(|(name, _)| keys.contains(&&*name));
-    let others: Vec<_> =
-        text.unwrap_or_default().split('&').filter(|field| !is_key(field)).collect();
-    query(Some(&others.join("&")))
 }
 
 /// The value of a header; the first one if there are several.

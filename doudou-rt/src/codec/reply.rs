@@ -81,31 +81,6 @@ fn internal(error: impl std::error::Error + 'static) -> Rejection {
     Problem::internal(&error).into()
 }
 
-/// [`Answer::json`] for the generated code of earlier releases.
-///
-/// # Errors
-///
-/// Those of [`Answer::json`].
-pub fn answer<T: Serialize, E: ProblemType>(
-    status: u16,
-    result: Result<T, E>,
-    request: &mut HeaderMap,
-) -> Result<Response, Rejection> {
-    Ok(Answer::json(status, result)?.into_response(mem::take(request)))
-}
-
-/// [`Answer::empty`] for the generated code of earlier releases.
-///
-/// # Errors
-///
-/// Those of [`Answer::empty`].
-pub fn answer_empty<E: ProblemType>(
-    status: u16,
-    result: Result<(), E>,
-) -> Result<Response, Rejection> {
-    Ok(Answer::empty(status, result)?.into_response(HeaderMap::new()))
-}
-
 /// Builds a response with a JSON body.
 ///
 /// # Errors

@@ -22,7 +22,7 @@ use super::packed::Packed;
 use super::request::{self, blame};
 use super::{Field, Location, MESSAGE, Rpc};
 use crate::codec::Rejection;
-use crate::codec::arguments::{Encoded, FORM};
+use crate::codec::arguments::Encoded;
 use crate::codec::passed::{FormArguments, Passed, Receive, allowance};
 use crate::context::input;
 use crate::{Body, Problem};
@@ -78,14 +78,13 @@ impl Deferred {
     pub(crate) fn arrive(self: &Arc<Self>, head: &mut Parts) -> Body {
         head.headers.remove(CONTENT_LENGTH);
         let media_type = match self.rpc.content_location() {
-            None => return Body::default(),
+            None | Some(Location::Path | Location::Query(_)) => return Body::default(),
             Some(Location::Passed(_)) => {
                 head.extensions.insert(Passed(self.clone()));
                 return Body::default();
             }
             Some(_) if self.rpc.reads_message => MESSAGE,
             Some(Location::Body { media_type, .. }) => media_type,
-            Some(_) => FORM,
         };
         if let Ok(value) = media_type.parse() {
             head.headers.insert(CONTENT_TYPE, value);

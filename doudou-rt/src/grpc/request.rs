@@ -9,7 +9,7 @@ use super::decode::{self, Budget, BudgetShare, Pieces, Value};
 use super::error::{Error, Step};
 use super::{Field, Label, Location, MESSAGE, Rpc};
 use crate::codec::Rejection;
-use crate::codec::arguments::{self, Content, Encoded, LONGEST};
+use crate::codec::arguments::{self, Content, Encoded};
 use crate::codec::passed::Receive;
 
 fn is_in_url(location: &Location) -> bool {
@@ -70,7 +70,7 @@ pub(crate) fn encode(rpc: &Rpc, message: &[u8], sent: &Bytes) -> Result<Encoded,
     for ((field, location), pieces) in fields.zip(&mut pieces_by_field) {
         if let Location::Query(arity) = *location {
             each(field, std::mem::take(pieces), share, &mut |text| {
-                arguments::append(&mut query, field.key, arity, text, LONGEST)
+                arguments::append(&mut query, field.key, arity, text)
             })?;
         }
     }
@@ -118,7 +118,7 @@ pub(super) fn each(
     }
 }
 
-/// Converts a message to the body that the handler reads: JSON, raw bytes or a URL-encoded form.
+/// Converts a message to the body that the handler reads: JSON or raw bytes.
 ///
 /// Returns the message itself if the handler reads its fields directly. `limit` is the maximum body
 /// size in bytes.
@@ -129,7 +129,6 @@ pub(super) fn content(rpc: &Rpc, message: Bytes, limit: u64) -> Result<Bytes, Re
     let budget = Budget::new(&message, limit);
     let share = budget.share();
     let pieces_by_field = rpc.split(&message, share).map_err(Error::rejection)?;
-    let mut form = None;
     let fields = rpc.request.1.iter().zip(rpc.locations);
     for ((field, location), pieces) in fields.zip(pieces_by_field) {
         match *location {
@@ -141,17 +140,10 @@ pub(super) fn content(rpc: &Rpc, message: Bytes, limit: u64) -> Result<Bytes, Re
                 let fits = json.len() as u64 <= limit;
                 return if fits { Ok(json.into()) } else { Err(blame(field, Error::too_large())) };
             }
-            Location::Form(arity) => {
-                let form = form.get_or_insert_default();
-                let longest = limit.try_into().unwrap_or(usize::MAX);
-                each(field, pieces, share, &mut |text| {
-                    arguments::append(form, field.key, arity, text, longest)
-                })?;
-            }
             _ => {}
         }
     }
-    Ok(form.map_or(message, String::into))
+    Ok(message)
 }
 
 /// Converts the body field to JSON text. The result is empty if the body is optional and absent.

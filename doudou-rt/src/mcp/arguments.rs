@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 
 use super::{Arity, Location, Tool};
 use crate::codec::Rejection;
-use crate::codec::arguments::{self, Content, Encoded, FORM, LONGEST, refuse};
+use crate::codec::arguments::{self, Content, Encoded, refuse};
 use crate::codec::passed::{FormArguments, Passed, Receive, allowance};
 
 /// The arguments of a call by name.
@@ -32,34 +32,16 @@ fn scalar(name: &str, value: &RawValue) -> Result<String, Rejection> {
     }
 }
 
-/// Fails for an argument that the tool doesn't have. Ignoring a misspelled filter would widen the
-/// call.
-fn check_names(tool: &Tool, arguments: &Arguments<'_>) -> Result<(), Rejection> {
-    let names: Vec<_> = tool.arguments.iter().map(|(name, _)| *name).collect();
-    if let Some(unknown) = arguments.keys().find(|name| !names.contains(&name.as_str())) {
-        return Err(refuse(
-            unknown,
-            &format!("is unknown; the arguments are [{}]", names.join(", ")),
-        ));
-    }
-    Ok(())
-}
-
-/// Builds the path, the query and the body of the HTTP request for a call of `tool`.
+/// Builds the path, the query and the body of the HTTP request for a call of `tool`, whose
+/// arguments have been checked against its schema.
 pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, Rejection> {
-    check_names(tool, arguments)?;
-
     let mut query = String::new();
-    let mut form = String::new();
     let mut passed = Form(Vec::new());
     let mut content = None;
     for &(name, location) in tool.arguments {
         match (location, given(arguments, name)) {
             (Location::Query(arity), Some(value)) => {
-                append(&mut query, name, arity, value, LONGEST)?;
-            }
-            (Location::Form(arity), Some(value)) => {
-                append(&mut form, name, arity, value, usize::MAX)?;
+                append(&mut query, name, arity, value)?;
             }
             (Location::Passed(arity), Some(value)) => {
                 passed.0.push(FormField { name, arity, value: value.to_owned() });
@@ -79,9 +61,7 @@ pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, 
             _ => {}
         }
     }
-    if !form.is_empty() {
-        content = Some(Content::new(FORM, form.into()));
-    } else if !passed.0.is_empty() {
+    if !passed.0.is_empty() {
         content = Some(passed.into_content());
     }
 
@@ -92,18 +72,10 @@ pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, 
     Ok(Encoded { path, query, content })
 }
 
-/// Appends a value, or each item of a list, to a query or form of at most `longest` bytes.
-fn append(
-    query: &mut String,
-    name: &str,
-    arity: Arity,
-    value: &RawValue,
-    longest: usize,
-) -> Result<(), Rejection> {
+/// Appends a value, or each item of a list, to a query.
+fn append(query: &mut String, name: &str, arity: Arity, value: &RawValue) -> Result<(), Rejection> {
     let start = query.len();
-    each(value, arity, |item| {
-        arguments::append(query, name, arity, &scalar(name, item)?, longest)
-    })?;
+    each(value, arity, |item| arguments::append(query, name, arity, &scalar(name, item)?))?;
     if query.len() == start && matches!(arity, Arity::List { needs_items: true, .. }) {
         return Err(refuse(name, "can't be empty, because the method would take it as not given"));
     }

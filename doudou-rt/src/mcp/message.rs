@@ -174,8 +174,7 @@ impl Endpoint {
         match method {
             "tools/call" => return self.call(params, reply).map(Message::Call),
             "tools/list" => {
-                let entries = self.all_tools().filter_map(|tool| tool.definition.lines().next());
-                let definitions: Vec<_> = entries.collect();
+                let definitions: Vec<_> = self.all_tools().map(|tool| tool.definition).collect();
                 list = Some(format!("[{}]", definitions.join(",")));
             }
             "server/discover" if is_current => {

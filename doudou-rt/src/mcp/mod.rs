@@ -78,13 +78,6 @@ pub(crate) fn conflict(
     Some(format!("`{}` has the path {PATH}, which serves the tools; give it another", route.name))
 }
 
-/// Parses the input schema in the second line of a tool's definition. Code from an earlier
-/// generator has none.
-fn input_schema(tool: &Tool) -> Option<Value> {
-    let line = tool.definition.lines().nth(1)?;
-    serde_json::from_str(line).ok()
-}
-
 impl Endpoint {
     /// Returns `None` if there are no tools.
     pub(crate) fn new(
@@ -98,7 +91,10 @@ impl Endpoint {
         for (index, service) in services.iter().enumerate() {
             tools.extend(service.tools.iter().map(|tool| (tool.name, (index, tool))));
         }
-        let schemas = tools.values().filter_map(|(_, tool)| Some((tool.name, input_schema(tool)?)));
+        // A schema that can't be read has no properties, so every argument is refused.
+        let schemas = tools
+            .values()
+            .map(|(_, tool)| (tool.name, serde_json::from_str(tool.schema).unwrap_or_default()));
         Ok(Some(Self {
             services: services.to_vec(),
             schemas: schemas.collect(),
@@ -136,13 +132,7 @@ impl Endpoint {
         &self,
         Call { tool, arguments, .. }: &Call<'a>,
     ) -> Result<BTreeMap<String, Cow<'a, RawValue>>, Rejection> {
-        match self.schemas.get(tool.name) {
-            Some(schema) => schema::check(schema, arguments),
-            None => Ok(arguments
-                .iter()
-                .map(|(name, &value)| (name.clone(), Cow::Borrowed(value)))
-                .collect()),
-        }
+        schema::check(&self.schemas[tool.name], arguments)
     }
 
     pub(crate) fn all_tools(&self) -> impl Iterator<Item = &'static Tool> {

@@ -9,8 +9,6 @@ pub enum Location {
     Query(Arity),
     /// A field of a form, which the method gets as a value.
     Passed(Arity),
-    /// A field of a form, in code from an earlier generator. That code needs the urlencoded form.
-    Form(Arity),
     /// The whole body.
     Body {
         /// The value of `content-type`.

@@ -32,10 +32,11 @@ pub struct Tool {
     pub name: &'static str,
     /// The method's route.
     pub route: &'static Route,
-    /// The entry of `tools/list`, as one line of JSON. A second line has its input schema with all
-    /// aliases, in which `x-name` is an argument's name in [`arguments`](Self::arguments). Code from
-    /// an earlier generator lacks that line, so its nested keys aren't checked.
+    /// The entry of `tools/list`, as JSON.
     pub definition: &'static str,
+    /// The input schema that a call is checked against, as JSON. It has all aliases, and `x-name` is
+    /// an argument's name in [`arguments`](Self::arguments).
+    pub schema: &'static str,
     /// The name and the location of each argument.
     pub arguments: &'static [(&'static str, Location)],
     /// The kind of a successful response.

@@ -12,6 +12,19 @@ pub(crate) const RUST: &str = env!("DOUDOU_RUSTC_VERSION");
 /// The version of the runtime.
 pub(crate) const DOUDOU: &str = env!("CARGO_PKG_VERSION");
 
+/// Fails the build of a server that another version of doudou-build has generated. Cargo allows that
+/// pair if the two versions are incompatible.
+///
+/// # Panics
+///
+/// If `generator` isn't the version of the runtime.
+pub const fn require_same_version(generator: &str) {
+    assert!(
+        generator.eq_ignore_ascii_case(DOUDOU),
+        "doudou-build and doudou-rt have different versions: give both the same one in Cargo.toml"
+    );
+}
+
 /// Returns the version in the service's OpenAPI document, or an empty string.
 pub(crate) fn of(service: &Description) -> Cow<'static, str> {
     #[derive(Deserialize)]

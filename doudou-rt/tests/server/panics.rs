@@ -1,6 +1,6 @@
 //! Panics of the service's code that runs before or after its `call`.
 
-use doudou_rt::codec::{Envelope, Rejection, RouteError};
+use doudou_rt::codec::{ErrorFormat, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Service};
 
@@ -21,9 +21,9 @@ impl Service for Faulty {
         None
     }
 
-    fn envelope(_: &Method, path: &str) -> Option<Envelope> {
+    fn envelope(_: &Method, path: &str) -> Option<ErrorFormat> {
         assert_ne!(path, "/envelope");
-        (path == "/conversion").then_some(Envelope(|_| panic!("no conversion")))
+        (path == "/conversion").then_some(ErrorFormat::Custom(|_| panic!("no conversion")))
     }
 
     fn call(self, _: Request<Body>) -> impl Future<Output = Response> + Send {

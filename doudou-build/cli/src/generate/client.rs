@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::tooling::OtherPackage;
-use doudou_link::tooling::{Client, Purpose, STRICT_MOCKS, has_strict_mocks};
+use doudou_link::tooling::{Client, Purpose};
 use quote::quote;
 use toml_edit::Item;
 
@@ -95,15 +95,10 @@ pub(crate) fn link(
     inherits_generator: bool,
 ) -> Result<(Client, Files)> {
     let is_new = linked(workspace, package).is_none();
-    let strict_mocks = is_new || has_strict_mocks(folder);
-    let client = generate(package, Purpose::Link { strict_mocks })?;
+    let client = generate(package, Purpose::Link)?;
 
     let generator = generator_keys(workspace, package, folder, inherits_generator)?;
-    let mut extra = "publish = false".to_owned();
-    if strict_mocks {
-        extra += &format!("\nmetadata.doudou.{STRICT_MOCKS} = true");
-    }
-    let manifest = manifest(package, &client, folder, &extra, true)?
+    let manifest = manifest(package, &client, folder, "publish = false", true)?
         + &format!("\n[build-dependencies]\n{GENERATOR} = {{ {generator} }}\n");
     let values = [
         ("package", &*package.name),

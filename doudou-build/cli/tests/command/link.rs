@@ -25,14 +25,6 @@ fn clients_share_one_registry_and_a_second_run_changes_nothing() {
 }
 
 #[test]
-fn only_a_new_client_crate_gets_strict_mocks() {
-    let folder = Folder::workspace(&["orders", "users"]);
-    folder.run(0, "doudou link orders users");
-    folder.replace("users/client/Cargo.toml", "metadata.doudou.strict-mocks = true\n", "");
-    folder.run(0, "doudou generate -p users --check");
-}
-
-#[test]
 fn the_added_code_follows_a_renamed_runtime() {
     let folder = Folder::workspace(&["orders", "users"]);
     let manifest = folder.read("Cargo.toml");

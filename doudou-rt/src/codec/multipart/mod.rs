@@ -233,8 +233,8 @@ fn values_from_query(part: &Part, texts: Vec<Cow<'_, str>>) -> Result<Vec<Value>
 }
 
 impl Fields {
-    /// Like [`multipart`] or [`optional_multipart`], for `parts` with these shapes. `in_query` has
-    /// the method's query parameters.
+    /// Like [`multipart`], for `parts` with these shapes. `in_query` has the method's query
+    /// parameters. With `is_optional`, a request without a body and a content type has no parts.
     ///
     /// # Errors
     ///
@@ -251,11 +251,13 @@ impl Fields {
         read(expected, body, None)
     }
 
-    /// Like [`body_or_parts`], with the arguments of [`multipart`](Self::multipart).
+    /// Reads a body that may be a multipart form, and returns its bytes and its `parts`. The other
+    /// parts of a form become the JSON of a type with this shape. `limit` is their maximum size in
+    /// bytes.
     ///
     /// # Errors
     ///
-    /// As for both.
+    /// As for [`multipart`](Self::multipart) and [`read`](super::read).
     pub fn body_or_parts(
         &'static self,
         in_query: &'static Self,
@@ -304,35 +306,6 @@ pub fn multipart(
     parts: &'static [Part],
 ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
     read(Expected::exactly(headers, parts), body, None)
-}
-
-/// Like [`multipart`], but a request without a body and a content type has no parts.
-///
-/// # Errors
-///
-/// As for [`multipart`].
-pub async fn optional_multipart(
-    headers: &HeaderMap,
-    body: Body,
-    parts: &'static [Part],
-) -> Result<Multipart, Rejection> {
-    read(Expected { is_optional: true, ..Expected::exactly(headers, parts) }, body, None).await
-}
-
-/// Reads a body that may be a multipart form, and returns its bytes and its `parts`. The other parts
-/// of a form become the JSON of a type with this shape. `limit` is their maximum size in bytes.
-///
-/// # Errors
-///
-/// As for [`multipart`] and [`read`](super::read).
-pub async fn body_or_parts(
-    headers: &HeaderMap,
-    body: Body,
-    parts: &'static [Part],
-    shape: &'static Shape,
-    limit: u64,
-) -> Result<(Bytes, Multipart), Rejection> {
-    read_either(Expected::exactly(headers, parts), body, shape, limit).await
 }
 
 async fn read_either(

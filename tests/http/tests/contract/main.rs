@@ -12,7 +12,3 @@ mod random;
 mod released;
 mod routes;
 mod schema;
-
-// The released generator wrote this path.
-#[cfg(feature = "full")]
-use released::service;

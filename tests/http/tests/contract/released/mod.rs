@@ -1,12 +1,6 @@
-//! Compatibility with the released versions, which the changelog lists.
-//!
-//! The crates that own a stored format test that they still read its released files.
+//! The documents that earlier releases wrote, which users commit as baselines.
 
-mod api;
-#[allow(clippy::disallowed_names, reason = "the parameters keep their released names")]
-mod declarations;
 mod documents;
-pub(crate) mod service;
 
 use serde_json::{Value, json};
 

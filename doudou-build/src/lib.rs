@@ -12,6 +12,7 @@ mod emit;
 mod error;
 mod generate;
 mod handover;
+#[doc(hidden)]
 pub mod model;
 mod parse;
 mod project;
@@ -38,6 +39,7 @@ pub use diagnostics::{Diagnostic, Diagnostics, Reporter, Severity};
 pub use emit::OpenApiVersion;
 pub use error::Error;
 pub use generate::Output;
+#[doc(inline)]
 pub use model::{Case, ExternType};
 pub use parse::attribute_table::Spec;
 pub use parse::{ATTRIBUTES, AttributeSpec, RouteStyle, Target};

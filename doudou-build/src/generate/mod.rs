@@ -34,7 +34,9 @@ const MOCK_DOCUMENT: &str = "mock.json";
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Output {
-    /// The parsed service, without invalid methods. `None` if the file can't be parsed.
+    /// The parsed service, without invalid methods. `None` if the file can't be parsed. Not a
+    /// stable API.
+    #[doc(hidden)]
     pub service: Option<Service>,
     /// Warnings, and errors that rustc reports by itself.
     pub diagnostics: Diagnostics,

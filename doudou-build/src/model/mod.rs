@@ -1,6 +1,7 @@
 //! The checked service as plain data: routes, parameters, types and errors, with source spans.
 //!
-//! Wire names are computed once and stored here, so all emitters agree on them.
+//! Wire names are computed once and stored here, so all emitters agree on them. The model is public
+//! only for doudou's own crates, and is not a stable API.
 
 pub(crate) mod annotation;
 pub(crate) mod buffering;
@@ -40,7 +41,7 @@ pub(crate) use idempotency::IdempotencyKey;
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
 pub(crate) use path::{PathError, Piece};
-pub use path::{PathTemplate, Segment};
+pub use path::{PathTemplate, Segment, SegmentPart};
 pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
 pub(crate) use request::{

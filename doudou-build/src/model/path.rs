@@ -1,11 +1,8 @@
 //! Paths with parameters: `/users/{id}/posts`.
-//!
-//! `Segment` is an exhaustive public enum and can't get another variant. A segment with several
-//! parts is therefore a literal with braces, and emitters read paths through
-//! `PathTemplate::pieces`.
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::mem;
 use std::ops::Range;
 
 const BRACES: [char; 2] = ['{', '}'];
@@ -20,11 +17,22 @@ pub struct PathTemplate {
 /// One segment of a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Segment {
-    /// Percent-encoded text, which may contain parameters in braces: `users`, `{name}.json`. It is
-    /// empty after a trailing slash.
+    /// Percent-encoded text: `users`. It is empty after a trailing slash.
     Literal(String),
-    /// A parameter that fills the segment. A `*` before its name marks a rest parameter, which may
-    /// span several segments.
+    /// The name of a parameter that fills the segment: `{id}`.
+    Param(String),
+    /// The name of a parameter that may span several segments: `{*path}`.
+    Rest(String),
+    /// Parameters with text between or around them: `{name}.json`.
+    Mixed(Vec<SegmentPart>),
+}
+
+/// A part of a [`Segment::Mixed`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SegmentPart {
+    /// Percent-encoded text, never empty.
+    Text(String),
+    /// The name of a parameter.
     Param(String),
 }
 
@@ -131,18 +139,22 @@ impl PathTemplate {
 
     /// Returns the texts and parameters of the path. They alternate, starting with a text.
     pub(crate) fn pieces(&self) -> Vec<Piece<'_>> {
-        let path = self.to_string();
-        let rest = self.rest();
-        let mut names = self.params();
         let mut pieces = Vec::new();
-        // Every second part is a text. The last one is empty if the path ends with a parameter.
-        for text in path.split(BRACES).step_by(2).filter(|text| !text.is_empty()) {
-            pieces.push(Piece::Text(text.to_owned()));
-            match names.next() {
-                Some(name) if rest == Some(name) => pieces.push(Piece::Rest(name)),
-                Some(name) => pieces.push(Piece::Param(name)),
-                None => {}
+        let mut text = String::new();
+        for segment in &self.segments {
+            text.push('/');
+            for piece in segment.pieces() {
+                match piece {
+                    Piece::Text(more) => text += &more,
+                    param => pieces.extend([Piece::Text(mem::take(&mut text)), param]),
+                }
             }
+        }
+        if self.segments.is_empty() {
+            text.push('/');
+        }
+        if !text.is_empty() {
+            pieces.push(Piece::Text(text));
         }
         pieces
     }
@@ -177,70 +189,84 @@ impl Segment {
             return Err(error.with_help("add a separator: `{first}-{second}`"));
         }
 
-        let mut encoded = String::new();
+        let mut parts = Vec::new();
         let mut at = start;
         // Texts and parameter names alternate, starting with a text that may be empty.
         for (index, part) in text.split(BRACES).enumerate() {
             if index % 2 == 0 {
-                encoded += &canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
+                let encoded =
+                    canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
+                if !encoded.is_empty() {
+                    parts.push(SegmentPart::Text(encoded));
+                }
             } else {
-                if !is_name(part.strip_prefix('*').unwrap_or(part)) {
+                let rest = part.strip_prefix('*');
+                if !is_name(rest.unwrap_or(part)) {
                     return Err(invalid_name(part, start..start + text.len()));
                 }
-                let fills_segment = part.len() + BRACES.len() == text.len();
-                if fills_segment {
-                    return Ok(Self::Param(part.to_owned()));
-                }
-                if part.starts_with('*') {
+                if let Some(name) = rest {
+                    let fills_segment = part.len() + BRACES.len() == text.len();
+                    if fills_segment {
+                        return Ok(Self::Rest(name.to_owned()));
+                    }
                     let help = "remove the `*`, or split the value in the handler";
                     return Err(error("a rest parameter must be a whole segment").with_help(help));
                 }
-                encoded.extend(["{", part, "}"]);
+                parts.push(SegmentPart::Param(part.to_owned()));
             }
             at += part.len() + 1;
         }
-        match &*encoded {
+        match &parts[..] {
+            [] => Ok(Self::Literal(String::new())),
             // Clients remove dot segments before sending (RFC 3986 §5.2.4).
-            "." | ".." => Err(forbidden('.', start)),
-            _ => Ok(Self::Literal(encoded)),
+            [SegmentPart::Text(text)] if text == "." || text == ".." => Err(forbidden('.', start)),
+            [SegmentPart::Text(text)] => Ok(Self::Literal(text.clone())),
+            [SegmentPart::Param(name)] => Ok(Self::Param(name.clone())),
+            _ => Ok(Self::Mixed(parts)),
         }
     }
 
     /// Replaces the name of each parameter.
     fn renamed(&self, rename: &dyn Fn(&str) -> String) -> Self {
+        let renamed_part = |part: &SegmentPart| match part {
+            SegmentPart::Text(_) => part.clone(),
+            SegmentPart::Param(name) => SegmentPart::Param(rename(name)),
+        };
         match self {
-            Self::Param(name) => match self.rest() {
-                Some(rest) => Self::Param(format!("*{}", rename(rest))),
-                None => Self::Param(rename(name)),
-            },
-            Self::Literal(text) => {
-                let mut renamed = String::new();
-                // Texts and parameter names alternate.
-                for (index, part) in text.split(BRACES).enumerate() {
-                    if index % 2 == 0 {
-                        renamed += part;
-                    } else {
-                        renamed += &format!("{{{}}}", rename(part));
-                    }
-                }
-                Self::Literal(renamed)
-            }
+            Self::Literal(_) => self.clone(),
+            Self::Param(name) => Self::Param(rename(name)),
+            Self::Rest(name) => Self::Rest(rename(name)),
+            Self::Mixed(parts) => Self::Mixed(parts.iter().map(renamed_part).collect()),
+        }
+    }
+
+    /// Lists the texts and parameters, without the slash before them.
+    fn pieces(&self) -> Vec<Piece<'_>> {
+        match self {
+            Self::Literal(text) => vec![Piece::Text(text.clone())],
+            Self::Param(name) => vec![Piece::Param(name)],
+            Self::Rest(name) => vec![Piece::Rest(name)],
+            Self::Mixed(parts) => parts.iter().map(SegmentPart::piece).collect(),
         }
     }
 
     fn params(&self) -> impl Iterator<Item = &str> {
-        // In a literal, every second part is a name. A parameter has its name as its only part.
-        let (text, first_name) = match self {
-            Self::Literal(text) => (&**text, 1),
-            Self::Param(name) => (name.trim_start_matches('*'), 0),
-        };
-        text.split(BRACES).skip(first_name).step_by(2)
+        self.pieces().into_iter().filter_map(|piece| match piece {
+            Piece::Text(_) => None,
+            Piece::Param(name) | Piece::Rest(name) => Some(name),
+        })
     }
 
     fn rest(&self) -> Option<&str> {
+        if let Self::Rest(name) = self { Some(name) } else { None }
+    }
+}
+
+impl SegmentPart {
+    fn piece(&self) -> Piece<'_> {
         match self {
-            Self::Param(name) => name.strip_prefix('*'),
-            Self::Literal(_) => None,
+            Self::Text(text) => Piece::Text(text.clone()),
+            Self::Param(name) => Piece::Param(name),
         }
     }
 }
@@ -265,12 +291,10 @@ fn forbidden(character: char, at: usize) -> PathError {
 
 impl fmt::Display for PathTemplate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.segments.is_empty() {
-            return f.write_str("/");
-        }
-        self.segments.iter().try_for_each(|segment| match segment {
-            Segment::Literal(text) => write!(f, "/{text}"),
-            Segment::Param(name) => write!(f, "/{{{name}}}"),
+        self.pieces().iter().try_for_each(|piece| match piece {
+            Piece::Text(text) => f.write_str(text),
+            Piece::Param(name) => write!(f, "{{{name}}}"),
+            Piece::Rest(name) => write!(f, "{{*{name}}}"),
         })
     }
 }
@@ -429,5 +453,14 @@ mod tests {
         let path = PathTemplate::parse("/{a}/{*b}/ä{c}..{d}/").unwrap();
         assert_eq!(path.params().collect::<Vec<_>>(), ["a", "b", "c", "d"]);
         assert_eq!(path.unnamed(), "/{}/{*}/%C3%A4{}..{}/");
+    }
+
+    #[test]
+    fn texts_and_parameters_alternate() {
+        let text = |text: &str| Piece::Text(text.to_owned());
+        assert_eq!(PathTemplate::parse("/").unwrap().pieces(), [text("/")]);
+        let path = PathTemplate::parse("/a/b/{c}.json/{*d}").unwrap();
+        let expected = [text("/a/b/"), Piece::Param("c"), text(".json/"), Piece::Rest("d")];
+        assert_eq!(path.pieces(), expected);
     }
 }

@@ -89,7 +89,7 @@ fn has_route(method: &Method, verb: Verb, name: &str, parameters: usize) -> bool
     method.verb == verb
         && first == name
         && rest.len() == parameters
-        && rest.iter().all(|segment| matches!(segment, Segment::Param(_)))
+        && rest.iter().all(|segment| matches!(segment, Segment::Param(_) | Segment::Rest(_)))
 }
 
 /// Finds `async fn connect() -> client` in a file of tests.

@@ -242,7 +242,7 @@ impl Files {
             if environment(name).is_some() && !entry.value.is_empty() {
                 warnings.push(format!(
                     "{}: {name} applies although it is empty in the environment: an empty variable \
-                     doesn't hide the file's value, unlike in go-doudou and earlier versions",
+                     doesn't hide the file's value, unlike in go-doudou",
                     entry.location()
                 ));
             }

@@ -60,7 +60,7 @@ impl Files {
         let mut warnings: Vec<String> = warnings.into_iter().map(str::to_owned).collect();
         if let Some(earlier) = self.entries.get(name) {
             warnings.push(format!(
-                "is also set in line {}; the last line applies (earlier versions used the first)",
+                "is also set in line {}; the last line applies",
                 earlier.line
             ));
         }

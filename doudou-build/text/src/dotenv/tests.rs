@@ -38,9 +38,9 @@ fn values_and_their_warnings() {
         ("A=pa$word", "pa$word", ".env:1: A has a `$` that is kept"),
         ("A=\"pa$word\"", "pa$word", "`$` that is kept"),
         ("A=$2a$10$WORD.$$é${x$", "$2a$10$WORD.$$é${x$", "`$` that is kept"),
-        ("A=#word", "#word", "earlier versions"),
-        (r"A=a\\b", r"a\\b", "earlier versions"),
-        (r#"A={"a":1}"#, r#"{"a":1}"#, "earlier versions"),
+        ("A=#word", "#word", "kept as text"),
+        (r"A=a\\b", r"a\\b", "kept as text"),
+        (r#"A={"a":1}"#, r#"{"a":1}"#, "kept as text"),
         ("A=“a”", "“a”", "typographic"),
         ("A='1\n'\nA=2", "2", ".env:3: A is also set in line 1"),
     ] {

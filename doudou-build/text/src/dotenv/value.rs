@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Entry, Environment};
 
-const DOLLAR: &str = "has a `$` that is kept as text (earlier versions read it as a variable); \
+const DOLLAR: &str = "has a `$` that is kept as text; \
                       put the value in single quotes, or write ${NAME} for a variable";
 const UNSET: &str = "uses a variable that is set neither in the environment nor earlier in the \
                      file, and is replaced by nothing; single quotes keep a `$`";
-const LITERAL: &str = "has quotes, backslashes or a leading `#` that are kept as text (earlier \
-                       versions interpreted them); put the whole value in single quotes";
+const LITERAL: &str = "has quotes, backslashes or a leading `#` that are kept as text; \
+                       put the whole value in single quotes";
 const TYPOGRAPHIC: &str = "starts with a typographic quote, which is kept as text; use ' or \"";
 
 /// A parsed value.
@@ -71,8 +71,7 @@ impl<'a> ValueReader<'a> {
 
     /// Reads a quoted value. Adjacent parts are joined as in a shell, so `'it'\''s'` is one value.
     ///
-    /// The escapes differ from a shell's. They are those of dotenvy, which earlier versions used,
-    /// plus the `\r` of godotenv.
+    /// The escapes differ from a shell's. They are those of dotenvy, plus the `\r` of godotenv.
     fn quoted(&mut self, rest: &mut &str) -> Option<()> {
         let mut quote = None;
         while quote.is_some() || rest.starts_with(|c: char| !c.is_whitespace()) {
@@ -152,7 +151,7 @@ fn without_comment(line: &str) -> &str {
     line
 }
 
-/// Whether an unquoted value has syntax that earlier versions interpreted, but that is now text.
+/// Whether an unquoted value has syntax that a shell or dotenvy interprets, but that is text here.
 fn has_uninterpreted_syntax(value: &str) -> bool {
     let escapes = [r"\\", r"\ ", r"\n", r"\'", "\\\""];
     let has_escape = escapes.iter().any(|escape| value.contains(escape));

@@ -57,4 +57,10 @@ mod tests {
             assert_eq!(version(none), "", "{none:?}");
         }
     }
+
+    #[test]
+    #[should_panic(expected = "give both the same one")]
+    fn a_server_of_another_version_is_refused() {
+        require_same_version("0.1.13");
+    }
 }

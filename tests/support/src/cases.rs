@@ -41,6 +41,10 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
         "bad_examples" => {
             builder.extern_type("elsewhere::Told", doudou_build::ExternType::schema("{\"type\": "))
         }
+        "bad_silent" => builder.extern_type(
+            "crate::cases::bad_silent::svc::Word",
+            doudou_build::ExternType::string().with_pattern("*.txt"),
+        ),
         "types" => builder.extern_type(
             "std::net::Ipv4Addr",
             doudou_build::ExternType::string().with_format("ipv4"),

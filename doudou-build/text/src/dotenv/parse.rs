@@ -59,10 +59,7 @@ impl Files {
         let Value { text, warnings, is_truncated } = value;
         let mut warnings: Vec<String> = warnings.into_iter().map(str::to_owned).collect();
         if let Some(earlier) = self.entries.get(name) {
-            warnings.push(format!(
-                "is also set in line {}; the last line applies",
-                earlier.line
-            ));
+            warnings.push(format!("is also set in line {}; the last line applies", earlier.line));
         }
         if name == super::profile::ZONE && text.is_empty() {
             warnings.push("is empty, so times are in UTC unless the URL declares a zone".into());

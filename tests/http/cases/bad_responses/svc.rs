@@ -2,6 +2,7 @@ use doudou_rt::{Context, Download, EventStream, Result, Schema};
 
 #[doudou_rt::service]
 #[errors(String)]
+#[security(none)]
 pub trait Usersvc {
     #[status(201)]
     async fn get_statuses(&self) -> Result<Statuses, Failure>;

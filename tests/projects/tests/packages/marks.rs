@@ -60,7 +60,7 @@ fn a_mistake_in_the_manifest_is_marked_there() {
     package.edit(
         "Cargo.toml",
         "[workspace]",
-        "[package.metadata.doudou]\nedition = \"2072\"\n[workspace]",
+        "[package.metadata.doudou]\ndeclarations = \"missing\"\n[workspace]",
     );
     let check = package.check();
     assert_eq!(place(check.found()[0]).0, "Cargo.toml", "{}", check.rendered());

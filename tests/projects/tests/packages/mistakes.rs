@@ -124,8 +124,8 @@ fn a_wrong_option_says_what_to_write() {
         (ExternType::string().with_pattern("("), "`Id` is not a regular expression"),
         (ExternType::schema(r#"{"type": "strin"}"#), "`type` must be one of"),
     ] {
-        let warnings = with(ty).try_compile("svc/mod.rs").unwrap().diagnostics.to_string();
-        assert!(warnings.contains(expected), "{warnings}");
+        let error = with(ty).try_compile("svc/mod.rs").unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
     }
 }
 

@@ -53,15 +53,15 @@ const FAILS: &str = "async fn m(&self) -> Result<(), E>";
 /// Attributes of the trait, its method, other items, and the expected severity and text.
 #[rustfmt::skip]
 const MISTAKES: &[(&str, &str, &str, Severity, &str)] = &[
-    ("", "#[status(200)] #[status(201)] async fn m(&self) -> Result<u8>", "", Warning, "only the last"),
+    ("", "#[status(200)] #[status(201)] async fn m(&self) -> Result<u8>", "", Error, "only one `#[status]`"),
     ("", TAKES, "#[derive(Serialize, Deserialize)] #[lenient] pub struct S {}", Error, "put it on the trait"),
     ("", TAKES, "#[schema(rename = \"a b\")] #[derive(Serialize, Deserialize, Schema)] pub struct S {}", Error, "no name for a schema"),
     ("", TAKES, "#[serde(deny_unknown_fields)] pub struct S { #[serde(skip_deserializing)] pub a: u8 }", Warning, "refuses with a 400"),
     ("#[lenient(false)]", RETURNS, "pub struct S {}", Error, "takes no arguments"),
-    ("", TAKES, "pub struct S { #[default(20)] pub a: u8 }", Warning, "`#[serde(default)]`"),
-    ("", TAKES, "const P: &str = \"a\"; #[derive(Serialize, Deserialize, Validate)] pub struct S { #[garde(pattern(P))] pub a: String }", Warning, "the pattern itself"),
+    ("", TAKES, "pub struct S { #[default(20)] pub a: u8 }", Error, "`#[serde(default)]`"),
+    ("", TAKES, "const P: &str = \"a\"; #[derive(Serialize, Deserialize, Validate)] pub struct S { #[garde(pattern(P))] pub a: String }", Error, "the pattern itself"),
     ("", "#[status(200, 201)] async fn m(&self) -> Result<u8>", "", Error, "one variant per status"),
-    ("", FAILS, "pub enum E { #[status(404)] #[status(410)] A }", Warning, "only the first"),
+    ("", FAILS, "pub enum E { #[status(404)] #[status(410)] A }", Error, "only one `#[status]`"),
     ("", FAILS, "pub enum E { #[status(302)] A }", Error, "a variant of a result enum"),
     ("", FAILS, "pub enum E { #[status(404)] A(u8) }", Error, "mark one as the `#[body]`"),
     ("", RETURNS, "#[derive(Schema)] pub enum S { #[status(200)] A, #[status(404)] B }", Error, "`E` in `Result<T, E>`"),

@@ -42,20 +42,13 @@ use doudou_build::{Builder, Error};
 use doudou_rt::client::ClientError;
 use serde_json::Value;
 
-/// Whether a diagnostic is an error, or a warning only because a release accepted the mistake.
-fn is_mistake(diagnostic: &doudou_build::Diagnostic) -> bool {
-    diagnostic.severity == doudou_build::Severity::Error || diagnostic.is_tolerated
-}
-
-/// Runs the generator on a source text. Returns the document, or the diagnostics of its mistakes.
+/// Runs the generator on a source text. Returns the document, or the diagnostics of its errors.
 fn generate(builder: Builder, source: &str) -> Result<Value, Box<doudou_build::Diagnostics>> {
     let dir = tempfile::tempdir().unwrap();
     let out = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
     match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
-        Ok(output) if output.diagnostics.iter().any(is_mistake) => {
-            Err(Box::new(output.diagnostics))
-        }
+        Ok(output) if output.diagnostics.has_errors() => Err(Box::new(output.diagnostics)),
         Ok(_) => {
             let document = std::fs::read(out.path().join("svc.openapi.json")).unwrap();
             Ok(serde_json::from_slice(&document).unwrap())

@@ -1,8 +1,6 @@
-//! Declarations that would leak or lose data get one warning, and their correct forms get none.
+//! Declarations that would leak or lose data get one message, and their correct forms get none.
 
 use doudou_build::{Diagnostics, Error, Severity};
-
-const EDITION: &str = "[package.metadata.doudou]\nedition = \"2027\"\n";
 
 /// Runs the generator on a trait and its items, with this end of the manifest.
 fn diagnose(manifest: &str, attributes: &str, methods: &str, items: &str) -> Diagnostics {
@@ -34,32 +32,33 @@ fn assert_only(found: &Diagnostics, severity: Severity, expected: &str) {
     assert!(found.to_string().contains(expected), "{expected}\n{found}");
 }
 
-/// Expects a warning without the edition.
+/// Expects a warning.
 #[track_caller]
 fn check(attributes: &str, methods: &str, items: &str, expected: &str) {
-    let found = diagnose("", attributes, methods, items);
-    assert_only(&found, Severity::Warning, expected);
-    // An import leaves out every part that has a mistake.
-    assert!(!found.iter().any(super::is_mistake), "{found}");
+    assert_only(&diagnose("", attributes, methods, items), Severity::Warning, expected);
 }
 
-/// Like [`check`], and expects an error with the edition.
+/// Expects an error.
 #[track_caller]
 fn refuses(attributes: &str, methods: &str, items: &str, expected: &str) {
-    check(attributes, methods, items, expected);
-    assert_only(&diagnose(EDITION, attributes, methods, items), Severity::Error, expected);
+    assert_only(&diagnose("", attributes, methods, items), Severity::Error, expected);
 }
 
 #[test]
-fn an_unknown_edition_is_an_error_and_a_misspelt_key_a_warning() {
-    for (line, severity, expected) in [
-        ("edition = 2027", Severity::Error, ""),
-        ("edition = '2024'", Severity::Error, "unknown edition `2024`"),
-        ("edition.workspace = true", Severity::Error, "can't be inherited"),
-        ("Editon = '2027'", Severity::Warning, "did you mean `edition`"),
+fn a_line_for_an_edition_has_no_effect() {
+    let methods =
+        "async fn a(&self) -> Result<()>; #[security(bearer)] async fn b(&self) -> Result<()>;";
+    for manifest in [
+        "[package.metadata.doudou]\nedition = '2027'",
+        "[package.metadata.doudou]\nedition = '2024'",
+        "[package.metadata.doudou]\nedition.workspace = true",
+        "[workspace.metadata.doudou]\nedition = '2027'",
     ] {
-        let found = diagnose(&format!("[package.metadata.doudou]\n{line}"), "", "", "");
-        assert_only(&found, severity, expected);
+        assert_only(
+            &diagnose(manifest, "", methods, ""),
+            Severity::Error,
+            "`a` has no `#[security]`",
+        );
     }
 }
 
@@ -108,7 +107,7 @@ fn a_comment_covers_only_the_method_and_the_field_that_it_is_for() {
     }
     let methods = "async fn a(&self) -> Result<Hook>;\nasync fn b(&self) -> Result<Hook>;";
     let items = "#[derive(Table)] pub struct Hook {\n// doudou: keep\nsecret: String }";
-    assert_eq!(diagnose(EDITION, "", methods, items).iter().count(), 2);
+    assert_eq!(diagnose("", "", methods, items).iter().count(), 2);
 }
 
 #[test]
@@ -141,7 +140,7 @@ fn a_request_that_would_erase_a_hidden_column_is_refused() {
 }
 
 #[test]
-fn only_a_stored_secret_that_is_serialized_gets_a_warning() {
+fn only_a_stored_secret_that_is_serialized_is_refused() {
     for (derive, field, expected) in [
         ("Debug", "token: String", ""),
         ("Table", "has_password: bool, next_token: u32, password_hint: String", ""),
@@ -219,10 +218,8 @@ fn a_method_that_any_scoped_key_passes_gets_a_warning_unless_sessions_refuse_the
     };
     check(KEYS, &methods(""), "", PASSES);
     check(KEYS, &methods("#[security(bearer)]"), "", "");
-    let logins = format!("{EDITION}[dependencies]\ndoudou-rt = {{ features = ['logins'] }}");
-    for (manifest, expected) in [(EDITION, PASSES), (&logins, "")] {
-        assert_only(&diagnose(manifest, KEYS, &methods(""), ""), Severity::Warning, expected);
-    }
+    let logins = "[dependencies]\ndoudou-rt = { features = ['logins'] }";
+    assert_only(&diagnose(logins, KEYS, &methods(""), ""), Severity::Warning, "");
 }
 
 #[test]
@@ -291,7 +288,7 @@ fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
     const TWO: &str =
         "#[annotation(roles = \"A\")]\n#[post(\n\"/a\"\n)]\nasync fn a(&self) -> Result<Hook>;";
     check("", &format!("// doudou: keep secret\n{TWO}"), HOOK, "keep annotation:roles`");
-    check("", &format!("// doudou: keep annotation:roles\n{TWO}"), HOOK, "keep secret`");
+    refuses("", &format!("// doudou: keep annotation:roles\n{TWO}"), HOOK, "keep secret`");
     check("", &format!("// doudou: keep secret, annotation:roles\n{TWO}"), HOOK, "");
     assert_eq!(diagnose("", "", &format!("// doudou: keep\n{TWO}"), HOOK).iter().count(), 2);
     for (comment, expected) in [
@@ -305,8 +302,12 @@ fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
         refuses("", &method, HOOK, expected);
     }
     let literal = "#[get(\"/a/:id\")]\nasync fn a(&self) -> Result<()>;";
-    assert_eq!(diagnose("", "", literal, "").iter().count(), 1);
-    check("", &format!("// doudou: keep\n{literal}"), "", "");
+    refuses("", literal, "", "`:id` matches only this very text");
+    refuses("", &format!("// doudou: keep\n{literal}"), "", "");
+    let takes = "async fn put_a(&self, page: Page) -> Result<()>;";
+    let page = |comment| format!("pub struct Page {{\n{comment}\n#[default(20)] size: u8 }}");
+    refuses("", takes, &page(""), "`#[default]` belongs on a parameter");
+    refuses("", takes, &page("// doudou: keep"), "");
 }
 
 #[test]
@@ -317,24 +318,4 @@ fn a_comment_on_the_trait_names_the_scopes_that_methods_may_replace() {
     let method = "#[scopes(\"books:write\")] async fn put_a(&self) -> Result<()>;";
     refuses(&guards(r#""books:read""#), method, "", "");
     refuses(&guards(r#""books:read", "staff""#), method, "", "doesn't need `staff`");
-}
-
-#[test]
-fn only_the_edition_refuses_ambiguous_requests() {
-    for (manifest, expected) in [("", false), (EDITION, true)] {
-        let home = tempfile::tempdir().unwrap();
-        let source =
-            "#[doudou_rt::service] pub trait A { async fn get_a(&self, id: u8) -> Result<()>; }";
-        std::fs::write(home.path().join("svc.rs"), source).unwrap();
-        std::fs::write(
-            home.path().join("Cargo.toml"),
-            format!("[package]\nname = \"a\"\n{manifest}"),
-        )
-        .unwrap();
-        let out = home.path().join("out");
-        std::fs::create_dir(&out).unwrap();
-        doudou_build::configure().root(home.path()).out_dir(&out).try_compile("svc.rs").unwrap();
-        let code = std::fs::read_to_string(out.join("svc.rs")).unwrap();
-        assert_eq!(code.contains(".with_edition()"), expected);
-    }
 }

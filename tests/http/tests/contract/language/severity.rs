@@ -28,7 +28,7 @@ fn severities(builder: Builder, signature: &str, items: &str) -> Vec<Severity> {
 }
 
 #[test]
-fn a_problem_of_the_client_that_a_release_accepted_is_a_warning() {
+fn a_problem_of_the_client_is_an_error_only_if_the_client_is_used() {
     let hex = r#"#[serde(serialize_with = "hex")] #[schema(type = "string")]"#;
     for (signature, attribute) in [
         (ECHO, "#[serde(skip_serializing)]"),
@@ -39,8 +39,8 @@ fn a_problem_of_the_client_that_a_release_accepted_is_a_warning() {
         let item = format!("/** Not for TClient. */ pub struct S {{ {attribute} pub a: u64 }}");
         assert_eq!(severities(configure(), signature, &item), [Warning], "{item}");
         assert_eq!(severities(configure().client(false), signature, &item), [], "{item}");
-        assert_eq!(severities(configure().server(false), signature, &item), [Warning], "{item}");
-        assert_eq!(severities(configure(), signature, &(item + CALLER)), [Warning], "{attribute}");
+        assert_eq!(severities(configure().server(false), signature, &item), [Error], "{item}");
+        assert_eq!(severities(configure(), signature, &(item + CALLER)), [Error], "{attribute}");
     }
 }
 
@@ -51,13 +51,25 @@ fn a_one_sided_format_is_reported_if_the_two_formats_may_differ() {
         ("std::collections::HashMap<String, u8>", "object", None),
         ("Option<chrono::NaiveDate>", "string", Some(Warning)),
         ("Email", "string", Some(Warning)),
-        ("chrono::NaiveDate", "integer", Some(Warning)),
-        ("std::time::Duration", "integer", Some(Warning)),
+        ("chrono::NaiveDate", "integer", Some(Error)),
+        ("std::time::Duration", "integer", Some(Error)),
     ] {
         let attributes = format!(r#"#[serde(deserialize_with = "f")] #[schema(type = {kind:?})]"#);
         let items = format!("pub struct S {{ {attributes} pub a: {ty} }} {CALLER}");
         assert_eq!(severities(configure(), ECHO, &items), expected.as_slice(), "{ty}");
     }
+}
+
+#[test]
+fn a_result_needs_only_the_traits_that_the_generated_sides_use() {
+    let set = "(&self) -> Result<std::collections::BTreeSet<S>>";
+    let items = "#[derive(Serialize, Deserialize)] pub struct S {}";
+    assert_eq!(severities(configure().client(false), set, items), []);
+
+    let number = "(&self) -> Result<R>";
+    let items = "pub struct R { #[header] pub a: serde_json::Number }";
+    assert_eq!(severities(configure(), number, items), [Error]);
+    assert_eq!(severities(configure().client(false), number, items), []);
 }
 
 #[test]

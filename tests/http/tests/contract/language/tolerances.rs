@@ -1,24 +1,18 @@
 //! Checks that whole floats and `#[lenient]` accept more spellings without changing a meaning.
 
 use doudou_rt::client::{Client, ClientError};
-use doudou_rt::codec::Decoder;
 use doudou_rt::http::Method;
 use serde_json::{Value, json};
 
-use super::generated::{edition_unions, lenient_unions, strict_unions};
+use super::generated::{lenient_unions, strict_unions};
 use super::unions::{COUNT, FIRST_WITH_FLOATS};
 use crate::random::Dice;
 
-/// The code of `edition_unions` calls this in place of `Decoder::new`.
-pub(super) const fn with_edition(method: &'static str) -> Decoder {
-    Decoder::new(method).with_edition()
-}
-
-/// Returns clients of a strict service, and of a lenient one with the edition.
+/// Returns clients of a strict service, and of a lenient one.
 fn clients() -> [Client; 2] {
     [
         doudou_rt::testing::client(strict_unions::api::UnionsServer::new(())),
-        doudou_rt::testing::client(edition_unions::api::UnionsServer::new(())),
+        doudou_rt::testing::client(lenient_unions::api::UnionsServer::new(())),
     ]
 }
 
@@ -105,6 +99,7 @@ async fn a_value_is_never_read_as_another_one() {
         ),
         ("refund", json!({"cents": 500.0}), Some("Rate { cents: 500.0 }"), false),
         ("number", json!(1.0), Some("Float(1.0)"), false),
+        ("value", json!(1.0), Some("Count(1)"), false),
         ("part", json!({"order": 1, "cents": 500.0}), Some("Part { order: 1, cents: 500 }"), false),
         ("key", json!(-1), None, false),
         ("key", json!({"id": 5_000_000_000_u64}), None, false),
@@ -124,38 +119,4 @@ async fn a_value_is_never_read_as_another_one() {
             assert_eq!(received.as_deref(), expected, "{sent}");
         }
     }
-}
-
-#[tokio::test]
-async fn where_two_readings_are_right_the_edition_chooses() {
-    let [strict, with_edition] = clients();
-    let without = doudou_rt::testing::client(lenient_unions::api::UnionsServer::new(()));
-    let received = async |client, route, sent: &Value| Some(post(client, route, sent).await?.0);
-    let part = Some("Part { order: 1, cents: 500 }");
-    for (route, sent, expected) in [
-        ("tags", json!({"tags": null}), [Some("Tags { tags: [9] }"), Some("Tags { tags: [] }")]),
-        (
-            "paint",
-            json!({"Color": "a"}),
-            [
-                Some(r#"Paint { color: Some("a"), more: {} }"#),
-                Some(r#"Paint { color: None, more: {"Color": "a"} }"#),
-            ],
-        ),
-        ("key", json!(-1), [Some(r#"Name("-1")"#), None]),
-        (
-            "key",
-            json!({"id": 7, "bank": null}),
-            [Some(r#"ByName { id: "7", bank: None }"#), Some("ById { id: 7 }")],
-        ),
-        ("value", json!(1.0), [Some("Other(Number(1.0))"), Some("Count(1)")]),
-        // A variant that loses a value is wrong for both.
-        ("refund", json!({"order": 1, "cents": 500.0}), [part, part]),
-        ("part", json!({"order": 1, "cents": 500.0}), [part, part]),
-    ] {
-        for (client, expected) in [&without, &with_edition].into_iter().zip(expected) {
-            assert_eq!(received(client, route, &sent).await.as_deref(), expected, "{sent}");
-        }
-    }
-    assert_eq!(received(&strict, "value", &json!(1.0)).await.unwrap(), "Other(Number(1.0))");
 }

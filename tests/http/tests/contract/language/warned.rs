@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use doudou_rt::client::{Client, ClientError};
 use doudou_rt::http::Method;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata};
@@ -53,6 +54,45 @@ fn parts(heads: &[&str]) -> String {
     parts.collect::<String>() + "--b--"
 }
 
+/// Sends a GET, or a POST if there is a body.
+async fn send(client: &Client, target: &str, body: &str) -> Result<(), ClientError> {
+    let media_type = match body.as_bytes() {
+        [b'{' | b'[', ..] => "application/json",
+        [b'-', ..] => "multipart/form-data; boundary=b",
+        _ => "application/x-www-form-urlencoded",
+    };
+    let request = match body {
+        "" => client.request(Method::GET).literal(target),
+        _ => client.request(Method::POST).literal(target).text_body(body).media_type(media_type),
+    };
+    request.send_empty::<doudou_rt::Error>().await
+}
+
+#[tokio::test]
+async fn different_values_for_one_parameter_are_refused() {
+    let client = doudou_rt::testing::client(WarnedServer::new(Defaults));
+    let assert_refused = |result: Result<(), ClientError>, name: &str| {
+        let Err(ClientError::Problem(problem)) = result else { panic!("{name}: {result:?}") };
+        let detail = problem.detail.unwrap_or_default();
+        let expected = format!("`{name}`: it takes one value");
+        assert!(problem.status == 400 && detail.contains(&expected), "{name}: {detail}");
+    };
+    for (target, body, name) in [
+        ("/books?size=1&size=", "", "size"),
+        ("/books?Lng=1&Lng=2", "", "lng"),
+        ("/kept?limit=1&limit=2", "", "limit"),
+        ("/choices?id=1", "id=2", "id"),
+        ("/photos", &parts(&["caption", "caption"]), "caption"),
+        ("/photos?title=other", &parts(&["title"]), "title"),
+        ("/users", "nick_name=a&nick_name=b", "nick_name"),
+    ] {
+        assert_refused(send(&client, target, body).await, name);
+    }
+    let request =
+        client.request(Method::POST).literal("/choices").header("shop", "a").header("shop", "b");
+    assert_refused(request.send_empty::<doudou_rt::Error>().await, "shop");
+}
+
 #[tokio::test]
 async fn only_a_probable_mistake_is_reported() {
     // With a single subscriber, the thread that first reaches an event decides for all threads.
@@ -65,23 +105,13 @@ async fn only_a_probable_mistake_is_reported() {
         ("/books?autor=private", "", "`get_books` ignored `autor`, and got no `author`"),
         ("/books?szie=1", "", "`// doudou: keep szie`"),
         ("/books?size=&size=1&size=1", "", ""),
-        (
-            "/books?size=1&size=",
-            "",
-            "`get_books` got different values for the query parameter `size`",
-        ),
-        ("/books?Lng=1&Lng=2", "", "query parameter `lng`"),
         ("/kept?autor=a&id=1&id=2&page=1&page=2", "", ""),
         ("/kept?auhtor=a", "", "`get_kept` ignored `auhtor`"),
-        ("/kept?limit=1&limit=2", "", "`limit`"),
         ("/choices?id=1", "id=1&agree=false&agree=on&ids=1&ids=2", ""),
-        ("/choices?id=1", "id=2", "`choose` got different values for the form field `id`"),
         ("/photos", &parts(&["submit", "caption"]), ""),
         ("/photos", &parts(&["captoin"]), "`upload` ignored `captoin`"),
         ("/photos", &parts(&["file; filename=a"]), "`file`, and got no `photo`"),
-        ("/photos", &parts(&["caption", "caption"]), "the part `caption`"),
         ("/photos?title=private0", &parts(&["title"]), ""),
-        ("/photos?title=other", &parts(&["title"]), "the part `title`"),
         ("/users", r#"{"nickname": "a", "address2": "b", "nickName": null}"#, ""),
         ("/users", r#"{"nickName": "a", "nick_name": "a"}"#, ""),
         (
@@ -90,7 +120,6 @@ async fn only_a_probable_mistake_is_reported() {
             "`add_user` ignored `nickName`, and got no `nick_name`",
         ),
         ("/users", "nick_name=a&nick_name=a", ""),
-        ("/users", "nick_name=a&nick_name=private", "the form field `nick_name`"),
         ("/events", r#"[{"kind": "Noted", "Comment": "a"}]"#, ""),
         ("/events", r#"[{"kind": "Joined", "nik_name": "a"}]"#, "`add_events` ignored `nik_name`"),
         ("/refunds", r#"[{"amount": 5, "reason": "a"}, {"note": "a"}]"#, ""),
@@ -101,28 +130,11 @@ async fn only_a_probable_mistake_is_reported() {
         ("/files/..%2Fprivate", "", "`get_file` accepted a leading slash or a `..` segment"),
     ] {
         for _ in 0..2 {
-            let media_type = match body.as_bytes() {
-                [b'{' | b'[', ..] => "application/json",
-                [b'-', ..] => "multipart/form-data; boundary=b",
-                _ => "application/x-www-form-urlencoded",
-            };
-            let request = match body {
-                "" => client.request(Method::GET).literal(target),
-                _ => client
-                    .request(Method::POST)
-                    .literal(target)
-                    .text_body(body)
-                    .media_type(media_type),
-            };
-            request.send_empty::<doudou_rt::Error>().await.unwrap();
+            send(&client, target, body).await.unwrap();
         }
         warnings.expect(expected, &format!("{target} {body}"));
     }
-    for (name, second, expected) in [
-        ("shop", "a", ""),
-        ("shop", "private", "the header `shop`"),
-        ("via", "b", "take a `Vec<String>`"),
-    ] {
+    for (name, second, expected) in [("shop", "a", ""), ("via", "b", "take a `Vec<String>`")] {
         let request =
             client.request(Method::POST).literal("/choices").header(name, "a").header(name, second);
         request.send_empty::<doudou_rt::Error>().await.unwrap();

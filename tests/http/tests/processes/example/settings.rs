@@ -31,7 +31,7 @@ async fn credentials_are_used_as_written() {
                 client.get(example.url("/go-doudou/config")).basic_auth("", Some(password));
             assert_eq!(request.send().await.unwrap().status(), status, "{file}");
         }
-        assert_eq!(example.log().contains("earlier versions"), !file.is_empty());
+        assert_eq!(example.log().contains("kept"), !file.is_empty());
     }
 }
 

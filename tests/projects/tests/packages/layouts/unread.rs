@@ -81,7 +81,7 @@ fn a_mistake_under_a_condition_fails_the_build() {
 
 #[test]
 #[ignore = "compiles the runtime with other features; `tests/run --soak layouts` runs it"]
-fn conditional_rules_build_with_a_warning_without_the_feature_garde() {
+fn conditional_rules_need_the_feature_garde() {
     let code = "use {doudou_rt::Result, serde::{Deserialize, Serialize}};
         SERDE #[cfg_attr(true, derive(garde::Validate))]
         pub struct Parcel { #[cfg_attr(true, garde(inner(range(min = 1))))] pub grams: Vec<i32> }";
@@ -90,8 +90,8 @@ fn conditional_rules_build_with_a_warning_without_the_feature_garde() {
         garde = { version = \"*\", default-features = false, features = [\"derive\"] }";
     package.edit("Cargo.toml", "[dependencies]", more);
     package.edit("Cargo.toml", "doudou-rt = {", "doudou-rt = { default-features = false,");
-    let warnings = package.check_ok().errors;
-    assert!(warnings.contains("without doudou-rt's feature `garde`"), "{warnings}");
+    let check = package.check();
+    assert!(!check.success && check.errors.contains("--features garde"), "{}", check.errors);
     assert_eq!(generate(&package, &package.builder().cfg("feature = \"rules\"", true)).1, "");
 
     // The manifest doesn't show a feature that comes from elsewhere.
@@ -100,12 +100,13 @@ fn conditional_rules_build_with_a_warning_without_the_feature_garde() {
 }
 
 #[test]
-fn a_handwritten_context_without_default_gets_a_warning() {
+fn a_handwritten_context_without_default_is_refused() {
     for derive in ["", "#[derive(Default)]"] {
         let code = "pub struct Limits; SERDE pub struct Parcel {}
             impl Validate for Parcel { type Context = Limits; fn validate_into() {} }";
         let package = with_type("unread-context", &format!("{derive} {code}"));
-        let (_, warnings) = generate(&package, &package.builder());
-        assert_eq!(warnings.contains("`Limits` has `Default`"), derive.is_empty(), "{warnings}");
+        let error = package.builder().try_compile("svc.rs").err().map(|error| error.to_string());
+        let is_refused = error.as_ref().map(|error| error.contains("`Default` for `Limits`"));
+        assert_eq!(is_refused, derive.is_empty().then_some(true), "{error:?}");
     }
 }

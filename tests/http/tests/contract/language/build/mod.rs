@@ -8,9 +8,6 @@ mod unions;
 use std::path::Path;
 use std::{fs, io};
 
-/// The service that decodes as if this package had the edition.
-const WITH_EDITION: &str = "edition_unions";
-
 /// Generates every service and `mod.rs`, which declares a module for each.
 pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     let read = |file: &str| {
@@ -40,9 +37,8 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     }
     services.push(("conformance_envelope".to_owned(), with_envelope(&fixture("conformance")?)));
     services.push(("strict_texts".to_owned(), fixture("lenient_texts")?.replace("#[lenient]", "")));
-    services.push(("strict_unions".to_owned(), unions::source("", unions::COUNT)));
-    services.push(("lenient_unions".to_owned(), unions::source("#[lenient]", 0)));
-    services.push((WITH_EDITION.to_owned(), unions::source("#[lenient]", unions::COUNT)));
+    services.push(("strict_unions".to_owned(), unions::source("")));
+    services.push(("lenient_unions".to_owned(), unions::source("#[lenient]")));
     let mut modules = String::new();
     for (name, source) in services {
         let svc = out.join(&name).join("svc.rs");
@@ -55,10 +51,6 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         let builder = builder.module(format!("crate::language::generated::{name}::svc"));
         // An error fails the one test program, not the whole package.
         let api = match builder.try_compile(format!("{name}/svc.rs")) {
-            Ok(_) if name == WITH_EDITION => fs::read_to_string(&api)?.replace(
-                "::doudou_rt::codec::Decoder::new(",
-                "crate::language::tolerances::with_edition(",
-            ),
             Ok(_) => format!("include!({api:?});"),
             Err(error) => format!("compile_error!({:?});", error.to_string()),
         };

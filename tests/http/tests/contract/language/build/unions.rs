@@ -48,10 +48,10 @@ fn variant(numbers: &mut Numbers, index: usize) -> String {
     format!("{{ {fields} {rest} }}")
 }
 
-/// Returns the source of the service `Unions`, with these attributes and `count` random enums.
-pub(crate) fn source(attributes: &str, count: usize) -> String {
+/// Returns the source of the service `Unions`, with these attributes and [`COUNT`] random enums.
+pub(crate) fn source(attributes: &str) -> String {
     let mut numbers = Numbers(112);
-    let random = (0..count).map(|index| {
+    let random = (0..COUNT).map(|index| {
         let variants =
             ["A", "B", "C"].map(|name| format!("{name} {}", variant(&mut numbers, index)));
         (index.to_string(), variants.join(","))

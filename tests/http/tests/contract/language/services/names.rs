@@ -4,6 +4,7 @@ use doudou_rt::{Context, Result, Upload};
 use serde::{Deserialize, Serialize};
 
 #[doudou_rt::service]
+#[security(none)]
 pub trait 服务 {
     async fn get_用户(&self, 编号: u64) -> Result<用户> {
         Ok(用户 { a_été: 编号, r#type: Вид::Один })

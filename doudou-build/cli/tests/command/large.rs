@@ -330,7 +330,11 @@ fn each_mistake_of_the_move_is_named() {
         (key, "declarations = \"../shop/api\"", "no relative path to a folder inside its own"),
         (key, "declarations = \".\"", "no relative path to a folder inside its own"),
         (key, "declarations = [\"api\", \"b\"]", "has several values"),
-        (key, "declarations = \"api\"\nedition = \"2027\"", "`edition` has no effect in shop"),
+        (
+            key,
+            "declarations = \"api\"\nwide-columns = true",
+            "`wide-columns` has no effect in shop",
+        ),
         ("shop-api = { path = \"api\" }", "", "doesn't depend on shop-api"),
         (
             "\"db-sqlite\"",

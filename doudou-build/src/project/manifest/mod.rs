@@ -130,11 +130,14 @@ impl Manifest {
         }
     }
 
-    /// Returns the keys and values of `[package.metadata.doudou]`.
+    /// Returns the keys and values of `[package.metadata.doudou]`, without `edition`. Many manifests
+    /// have that line, which has no effect and is no mistake.
     pub(super) fn own_settings(&self) -> Vec<(String, String)> {
         let mut found = Vec::new();
         for (key, value) in &self.entries {
-            if let Some(name) = key.join(".").strip_prefix("package.metadata.doudou.") {
+            if let Some(name) = key.join(".").strip_prefix("package.metadata.doudou.")
+                && name.split('.').next() != Some("edition")
+            {
                 found.push((name.to_owned(), value.clone()));
             }
         }

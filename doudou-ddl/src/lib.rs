@@ -17,11 +17,13 @@ pub use doudou_macros::Table;
 pub use doudou_schema::mysql::database;
 #[cfg(feature = "mysql")]
 pub use doudou_schema::mysql::database::{apply, inspect};
-pub use doudou_schema::mysql::diff::{diff, diff_understood};
+pub use doudou_schema::mysql::diff::diff;
 pub use doudou_schema::mysql::model::{Schema, Server};
 pub use doudou_schema::mysql::{model, normalise, sql};
-pub use doudou_schema::plan::rendered::{AtStake, Change, Plan, Statement};
-pub use doudou_schema::plan::{Allow, Conflict, Estimate, Kept, Options, Risk, Sign};
+pub use doudou_schema::plan::{
+    Allow, AtStake, Attribute, Cause, Change, Conflict, Edit, Effect, Estimate, IndexState, Kept,
+    Object, Options, Plan, Risk, Sign, Statement,
+};
 #[cfg(feature = "sqlite")]
 pub use doudou_schema::sqlite;
 pub use emit::emit;

@@ -36,7 +36,7 @@ struct Document<'a, T> {
     findings: Vec<FindingEntry<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tenants: Option<String>,
-    /// The dropped constraints, for which the released risks have no level.
+    /// The dropped constraints, for which `risk` has no level.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     risks: Vec<String>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -73,7 +73,7 @@ pub(crate) fn plan(
         version: VERSION,
         database: Some(database),
         server,
-        content: &plan.render(),
+        content: plan,
         costs,
         work: survey.work(),
         later_statements,

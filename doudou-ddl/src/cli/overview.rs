@@ -230,7 +230,7 @@ fn losses(compared: &Compared<'_>, reader: Reader) -> Vec<String> {
 /// Formats a change with the rows at stake and the constraints that it ends.
 fn loss_line(table: &str, change: &Change) -> String {
     let mut line = change_line(table, change);
-    line += &text::rows(&change.render());
+    line += &text::rows(change);
     if let Some(lost) = text::lost_constraints(change) {
         line += &format!("; {lost}");
     }

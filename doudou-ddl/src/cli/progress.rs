@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_schema::plan::rendered::Statement;
-use doudou_schema::plan::{Plan, Progress, Stage};
+use doudou_schema::plan::{Plan, Progress, Stage, Statement};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 #[cfg(unix)]
 use tokio::signal::unix;
@@ -149,7 +148,7 @@ impl Drop for Watch {
 }
 
 impl Progress for Watch {
-    fn admitted(&mut self, plan: &Plan) {
+    fn planned(&mut self, plan: &Plan) {
         self.steps = plan
             .statements
             .iter()

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use doudou_schema::connection::Connection;
 use doudou_schema::own_tables::{self, Missing};
-use doudou_schema::plan::rendered::Plan;
-use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Report};
+use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, Plan, RefusedChange, Report};
 use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, protection, records};
 
 use super::arguments::{Compare, Sync};
@@ -184,7 +183,7 @@ fn all_refusals(compared: &Compared<'_>) -> Vec<String> {
     let mut refusals = pending::refusals(&compared.pass, allowed);
     for (table, change) in &compared.forecast.losses {
         if change.is_refused(allowed) {
-            let change = RefusedChange { table: table.clone(), change: change.render() };
+            let change = RefusedChange { table: table.clone(), change: change.clone() };
             refusals.push(text::refusal(&change));
         }
     }
@@ -239,7 +238,7 @@ fn confirm(
 
     // `--allow-data-loss` allows only the loss in the rows that this plan has counted.
     let is_confirmed = asks || arguments.allow_data_loss || arguments.plan.is_some();
-    let confirmed = if is_confirmed { Some(plan.render()) } else { None };
+    let confirmed = if is_confirmed { Some(plan.clone()) } else { None };
     Ok(Decision::Run { confirmed })
 }
 

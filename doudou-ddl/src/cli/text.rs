@@ -7,7 +7,7 @@ use anstyle::Style;
 use doudou_schema::naming::Naming;
 use doudou_schema::plan::{
     Allow, Cause, Change, Cost, Edit, Effect, Estimate, Kept, Object, Plan, RefusedChange, Risk,
-    Sign, Statement, count_drops, rendered,
+    Sign, Statement, count_drops,
 };
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
@@ -101,7 +101,7 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
         Risk::LosesData if holds_no_data(change) => "drops an unmanaged object",
         Risk::LosesData => "loses data",
     };
-    let mut text = format!("{words}{}", rows(&change.render()));
+    let mut text = format!("{words}{}", rows(change));
     if change.allow.is_none()
         && let Some(lost) = lost
     {
@@ -138,11 +138,11 @@ pub(crate) fn constraint_risks(plan: &Plan) -> Vec<String> {
 }
 
 /// Formats the rows at stake, after a semicolon. Empty if the change has none.
-pub(crate) fn rows(change: &rendered::Change) -> String {
+pub(crate) fn rows(change: &Change) -> String {
     let Some(stake) = &change.at_stake else { return String::new() };
     let number = stake.rows.map_or_else(|| "not counted".to_owned(), grouped);
-    let (what, example) = stake.split_example();
-    format!("; {what}: {number}{example}")
+    let example = stake.example.as_ref().map_or_default(|example| format!(", such as {example}"));
+    format!("; {}{}: {number}{example}", stake.cause, stake.remark)
 }
 
 /// Describes a refusal and how to resolve it.
@@ -166,7 +166,7 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
     let mut lines = Vec::new();
     for (table, change) in plan.changes_by_table() {
         if change.is_refused(allowed) {
-            let refused = RefusedChange { table: table.to_owned(), change: change.render() };
+            let refused = RefusedChange { table: table.to_owned(), change: change.clone() };
             lines.push(format!("{}; refused {}", with_rows(&refused), remedy(change)));
         }
     }
@@ -184,8 +184,9 @@ pub(crate) fn refusal(refused: &RefusedChange) -> String {
 
 /// Formats a change with its table and its rows.
 pub(crate) fn with_rows(RefusedChange { table, change }: &RefusedChange) -> String {
-    let colon = if change.reason.is_empty() { "" } else { ": " };
-    tame(&format!("{table}: {}{colon}{}{}", change.object, change.reason, rows(change)))
+    let reason = change.reason();
+    let colon = if reason.is_empty() { "" } else { ": " };
+    tame(&format!("{table}: {}{colon}{reason}{}", change.object(), rows(change)))
 }
 
 /// Counts the tables to create and to change, and all objects to drop. `later` are the changes

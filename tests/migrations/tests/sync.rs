@@ -103,10 +103,10 @@ fn kept(planned: &Planned) -> String {
 }
 
 pub(crate) fn refusal(text: &mut String, table: &str, change: &Change) {
-    write!(text, "{table}: {}: {}", change.object, change.reason).unwrap();
+    write!(text, "{table}: {}: {}", change.object(), change.reason()).unwrap();
     if let Some(stake) = &change.at_stake {
         let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());
-        write!(text, "; {rows} {}", stake.what).unwrap();
+        write!(text, "; {rows} {stake}").unwrap();
     }
     let word = match change.allow {
         Some(Allow::Drop) => "allow-drop",

@@ -73,8 +73,8 @@ impl Connection {
     ) -> Result<Plan, Error> {
         let options = &self.0.zoned(options);
         let desired = to_schema(tables)?;
-        let (mut plan, mut inexpressible) =
-            live::typed_plan(&mut self.0, &desired, options).await?;
+        let live::Planned { mut plan, mut inexpressible } =
+            live::plan(&mut self.0, &desired, options).await?;
 
         // Report the tables that the model can't express, unless they are ignored or unmanaged.
         let naming = self.naming();
@@ -85,7 +85,7 @@ impl Connection {
     }
 
     pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        self.0.steps.of(statement).map(|step| step.cost)
+        self.0.cost(statement)
     }
 
     /// Returns the work during which a statement blocks writes, if its table has more than `rows`

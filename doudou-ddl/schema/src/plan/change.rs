@@ -1,4 +1,4 @@
-//! The typed change that planners produce and rules match on. `wording` has its texts.
+//! The change that planners produce and rules match on. `wording` has its texts.
 
 use super::{Allow, Risk, Sign};
 
@@ -21,6 +21,7 @@ pub struct Change {
     /// in place of `NULL`.
     pub invented: Option<String>,
     /// Whether the object isn't a column, but has the name of a column that the struct lacks.
+    #[doc(hidden)]
     pub has_namesake: bool,
     /// Whether this one change has its permission, although others of its kind may not.
     pub is_permitted: bool,
@@ -28,6 +29,7 @@ pub struct Change {
     pub lost_constraints: Vec<String>,
     /// Whether an index, a constraint or a sequence is renamed, dropped or added only because a name
     /// changes. What it has enforced goes on holding.
+    #[doc(hidden)]
     pub follows_rename: bool,
 }
 
@@ -258,20 +260,25 @@ pub enum Attribute {
 /// The rows that block a change or lose data through it. It is displayed as their description.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AtStake {
-    /// A query that counts the rows. A second column may have one of their values.
+    /// A query that counts the rows. It runs before the first statement of the plan. With
+    /// [`Options::shows_values`](super::Options::shows_values), a second column may have one of
+    /// their values.
     pub query: String,
     /// The reason why they are at stake.
     pub cause: Cause,
     /// The number of rows. `None` if the query has not run or has failed.
     pub rows: Option<u64>,
-    /// An example or the error of the query, which follows the description.
+    /// The error or the warning of the query, which follows the description. Empty if there is none.
     pub remark: String,
+    /// One of the values, quoted and shortened: `"007" → "7"`. Only a plan with
+    /// [`Options::shows_values`](super::Options::shows_values) has one.
+    pub example: Option<String>,
 }
 
 impl AtStake {
     /// Describes rows that are yet to be counted.
     pub fn new(query: String, cause: impl Into<Cause>) -> Self {
-        Self { query, cause: cause.into(), rows: None, remark: String::new() }
+        Self { query, cause: cause.into(), rows: None, remark: String::new(), example: None }
     }
 }
 

@@ -3,8 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::rendered::Change;
-use super::{Allow, Conflict, Kept};
+use super::{Allow, Change, Conflict, Kept};
 
 /// An error from reading or changing a database. Messages never contain the password.
 #[derive(Debug, thiserror::Error)]
@@ -110,10 +109,10 @@ fn refusal(refusal: &Refusal) -> String {
 
 fn refused(refused: &RefusedChange) -> String {
     let change = &refused.change;
-    let mut text = format!("`{}`: {}: {}", refused.table, change.object, change.reason);
+    let mut text = format!("`{}`: {}: {}", refused.table, change.object(), change.reason());
     if let Some(stake) = &change.at_stake {
         let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());
-        text += &format!(" ({rows} {})", stake.what);
+        text += &format!(" ({rows} {stake})");
     }
     let advice = match change.allow {
         Some(Allow::Drop) => "unless drops are allowed",

@@ -6,11 +6,10 @@ mod change;
 mod clauses;
 mod cost;
 mod error;
-
+#[cfg(feature = "serde")]
+mod json;
 pub(crate) mod options;
 mod policy;
-mod refusal;
-pub mod rendered;
 mod run;
 pub(crate) mod wording;
 mod wrapper;
@@ -22,7 +21,6 @@ pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
-
 pub use options::Options;
 pub use policy::{admit, count_drops, refused};
 #[cfg(feature = "connect")]
@@ -34,6 +32,7 @@ pub use wrapper::Wrapper;
 
 /// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Plan {
     /// The statements, in execution order.
     pub statements: Vec<Statement>,
@@ -75,10 +74,12 @@ pub struct Statement {
     /// Whether the change may be metadata-only, so that `ALGORITHM=INSTANT` is tried first.
     pub instant: bool,
     /// Whether an `ALTER TABLE` builds an index or enforces a check, which reads all rows.
+    #[doc(hidden)]
     pub adds_rule: bool,
     /// The server's estimate of the table's current size.
     pub estimate: Option<Estimate>,
     /// The session setting with which `sql` begins, if the statement needs one.
+    #[doc(hidden)]
     pub setting: Option<String>,
 }
 

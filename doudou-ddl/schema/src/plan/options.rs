@@ -16,15 +16,15 @@ pub struct Options {
     /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
     /// Whether to leave indexes, checks and foreign keys that no struct declares. They are listed
-    /// in [`Plan::kept`](super::rendered::Plan::kept).
+    /// in [`Plan::kept`](super::Plan::kept).
     pub keep_undeclared: bool,
     /// Patterns for the tables without a struct that are neither reported nor dropped. `*` stands
     /// for any text, case is ignored, and the prefix may be left out.
     pub ignored_tables: Vec<String>,
     /// The full names of tables without a struct that are dropped even without `prune`.
     pub dropped_tables: Vec<String>,
-    /// Whether [`AtStake::what`](super::rendered::AtStake::what) ends with one of the affected values. Leave
-    /// it off for plans that are logged.
+    /// Whether [`AtStake::example`](super::AtStake::example) has one of the affected values. Leave it
+    /// off for plans that are logged.
     pub shows_values: bool,
     /// Whether the rows of dropped tables and columns stay uncounted, which saves a scan.
     #[doc(hidden)]
@@ -96,7 +96,7 @@ impl Options {
 }
 
 impl Options {
-    /// Adds the fields of the structs, for which MySQL's released model has no place.
+    /// Adds the fields of the structs, for which MySQL's model has no place.
     #[cfg(feature = "connect")]
     pub(crate) fn with_fields(&self, tables: &[crate::declared::Table]) -> Self {
         use crate::declared::Type::{Address, Int, Json, List, Time, Uuid};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::{
     Allow, ApplyOptions, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, RefusedChange,
-    Risk, Sign, refusal, rendered,
+    Risk, Sign,
 };
 
 /// Counts the objects that changes drop for good, by the word for their kind. The parts of a dropped
@@ -108,12 +108,20 @@ impl<'a> Additions<'a> {
 
 impl Change {
     /// Whether the change is refused under the given permissions.
+    ///
+    /// A lossy change always needs its permission. A change that may fail is refused if rows block
+    /// it, or if those rows have not been counted.
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
         let has_permission =
             self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow));
-        refusal::needs_permission(self.risk, is_blocked) && !has_permission
+        let needs_permission = match self.risk {
+            Risk::Safe | Risk::Rebuild => false,
+            Risk::MayFail => is_blocked,
+            Risk::LosesData => true,
+        };
+        needs_permission && !has_permission
     }
 
     /// Returns the count beyond which a script must not lose values. A drop is reviewed with all
@@ -184,6 +192,7 @@ impl Change {
     }
 
     /// Marks the change as refused whatever the flags, because of `count` rows or objects.
+    #[doc(hidden)]
     #[must_use]
     pub fn forbidden(self, cause: Cause, count: usize) -> Self {
         let stake =
@@ -195,9 +204,41 @@ impl Change {
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match &self.at_stake {
-            Some(stake) => refusal::advice(stake.rows, &stake.cause),
-            None => refusal::FIX_ROWS,
+            Some(AtStake { rows: None, .. }) => {
+                "the rows must be counted first; fix the cause and run again"
+            }
+            Some(stake) => advice(&stake.cause),
+            None => FIX_ROWS,
         }
+    }
+}
+
+/// The advice for a refused change if no cause suggests a better one.
+const FIX_ROWS: &str = "fix the rows first";
+
+/// Returns the advice for the counted rows that block a change.
+fn advice(cause: &Cause) -> &'static str {
+    match cause {
+        Cause::Computed => "change the column's type or expression, or fix the rows",
+        Cause::NewColumn(inner, _) if **inner == Cause::Computed => advice(inner),
+        Cause::NewColumn(..) => {
+            "add the column as an `Option` without a default first, fill it, then add the rest"
+        }
+        Cause::Mentions(_) => {
+            "drop these objects, run again, and create them anew; if they don't need it, pass \
+             `--ignore-mentions`"
+        }
+        Cause::Dependents(_) => "drop these objects, run again, and create them anew",
+        Cause::Unalterable => {
+            "declare it under a new name, copy the values, then remove the old one"
+        }
+        Cause::Inconvertible => {
+            "fix the rows first, or add a field with another name and a `fill` that converts them"
+        }
+        Cause::NoValue => {
+            "say what they get with `#[dd(fill = \"…\")]`, or make the field an `Option`"
+        }
+        Cause::Values(_) => FIX_ROWS,
     }
 }
 
@@ -224,8 +265,7 @@ pub fn admit(plan: &Plan, options: &Options, apply: &ApplyOptions) -> Result<(),
     }
 
     let Some(confirmed) = &apply.confirmed else { return Ok(()) };
-    let riskier =
-        select_changes(plan, |table, change| is_riskier(table, &change.render(), confirmed));
+    let riskier = select_changes(plan, |table, change| is_riskier(table, change, confirmed));
     if riskier.is_empty() { Ok(()) } else { Err(Error::Graver(riskier)) }
 }
 
@@ -234,12 +274,12 @@ pub fn admit(plan: &Plan, options: &Options, apply: &ApplyOptions) -> Result<(),
 fn select_changes(plan: &Plan, is_selected: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange> {
     plan.changes_by_table()
         .filter(|(table, change)| is_selected(table, change))
-        .map(|(table, change)| RefusedChange { table: table.to_owned(), change: change.render() })
+        .map(|(table, change)| RefusedChange { table: table.to_owned(), change: change.clone() })
         .collect()
 }
 
 /// Whether a change carries a risk that the confirmed plan did not have.
-fn is_riskier(table: &str, change: &rendered::Change, confirmed: &rendered::Plan) -> bool {
+fn is_riskier(table: &str, change: &Change, confirmed: &Plan) -> bool {
     if change.risk <= Risk::Rebuild {
         return false;
     }
@@ -252,10 +292,8 @@ fn is_riskier(table: &str, change: &rendered::Change, confirmed: &rendered::Plan
 ///
 /// A drop is confirmed with all its rows, unless it had none. Any other loss is confirmed only with
 /// the rows that were counted.
-fn covers(confirmed: &rendered::Change, change: &rendered::Change) -> bool {
-    let is_same_change = confirmed.sign == change.sign
-        && confirmed.object == change.object
-        && confirmed.reason == change.reason;
+fn covers(confirmed: &Change, change: &Change) -> bool {
+    let is_same_change = confirmed.object == change.object && confirmed.edit == change.edit;
     if !is_same_change || change.risk > confirmed.risk {
         return false;
     }
@@ -266,6 +304,6 @@ fn covers(confirmed: &rendered::Change, change: &rendered::Change) -> bool {
 }
 
 /// Returns the number of rows at stake, or 0 if there is no count.
-fn counted_rows(change: &rendered::Change) -> u64 {
+fn counted_rows(change: &Change) -> u64 {
     change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0)
 }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use super::rendered::{Plan, Statement};
-use super::{Allow, Error};
+use super::{Allow, Error, Plan, Statement};
 
 /// Whether a run takes the lock that serialises runs.
 #[cfg(feature = "connect")]
@@ -114,14 +113,9 @@ words! {
 pub trait Progress: Send {
     /// Called with the plan before its first statement runs.
     fn planned(&mut self, _plan: &Plan) {}
-    /// Like [`planned`](Self::planned), with typed changes.
-    #[doc(hidden)]
-    fn admitted(&mut self, plan: &super::Plan) {
-        self.planned(&plan.render());
-    }
     /// Called at the end of a plan, with the statements that have taken effect.
     #[doc(hidden)]
-    fn committed(&mut self, _statements: &[super::Statement]) {}
+    fn committed(&mut self, _statements: &[Statement]) {}
     /// Called before a statement runs. `number` counts from 0.
     fn started(&mut self, _number: usize, _statement: &Statement) {}
     /// Returns the interval at which the server is polled for [`advanced`](Self::advanced), over a

@@ -1,8 +1,8 @@
-//! The texts of a typed change.
+//! The texts of a change.
 
 use std::fmt;
 
-use super::{AtStake, Attribute, Cause, Change, Edit, Object};
+use super::{AtStake, Attribute, Cause, Change, Edit, Object, Sign};
 
 impl<'a> Object<&'a str> {
     /// Returns the word for the kind of object, and its name if it has one.
@@ -54,6 +54,18 @@ impl Change {
         match self.invention() {
             Some(invention) if !edit_names_value => format!("{self}; {invention}{}", self.hint),
             _ => format!("{self}{}", self.hint),
+        }
+    }
+
+    /// Describes the edit without its object: `varchar(80) → varchar(40)`. The value that existing
+    /// rows get in a new column and the hint follow it. It is empty if the sign says everything.
+    #[must_use]
+    pub fn reason(&self) -> String {
+        match self.invention() {
+            Some(invention) if self.sign() == Sign::Add => {
+                format!("{}; {invention}{}", self.edit, self.hint)
+            }
+            _ => format!("{}{}", self.edit, self.hint),
         }
     }
 
@@ -150,11 +162,13 @@ impl fmt::Display for Attribute {
 
 impl fmt::Display for AtStake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.cause, self.remark)
+        write!(f, "{}{}", self.cause, self.remark)?;
+        match &self.example {
+            Some(example) => write!(f, ", such as {example}"),
+            None => Ok(()),
+        }
     }
 }
-
-const AFTER_ADDING: &str = " after adding column ";
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -163,7 +177,7 @@ impl fmt::Display for Cause {
             Self::Computed => f.write_str("rows whose computed value doesn't fit"),
             Self::Inconvertible => f.write_str("rows that can't be converted"),
             Self::NoValue => f.write_str("rows that would get a value that the field may not read"),
-            Self::NewColumn(cause, column) => write!(f, "{cause}{AFTER_ADDING}`{column}`"),
+            Self::NewColumn(cause, column) => write!(f, "{cause} after adding column `{column}`"),
             Self::Unalterable => f.write_str("definitions that the database can't alter"),
             Self::Dependents(names) => {
                 write!(f, "objects that depend on it ({})", names.join(", "))
@@ -172,30 +186,6 @@ impl fmt::Display for Cause {
                 write!(f, "objects that it would break or fire ({})", names.join(", "))
             }
         }
-    }
-}
-
-impl Cause {
-    /// Recovers the variant from its text. The released change has only that text, and its advice
-    /// depends on the variant. The names in `Dependents` and `Mentions` aren't recovered.
-    pub(super) fn read(text: &str) -> Self {
-        if let Some((inner, column)) = text.split_once(AFTER_ADDING) {
-            return Self::after_adding(Self::read(inner), column);
-        }
-
-        let candidates = [
-            Self::Computed,
-            Self::Inconvertible,
-            Self::NoValue,
-            Self::Unalterable,
-            Self::Dependents(Vec::new()),
-            Self::Mentions(Vec::new()),
-        ];
-        // Without its `)`, the text of an empty list is the start of that of any list.
-        let found = candidates
-            .into_iter()
-            .find(|cause| text.starts_with(cause.to_string().trim_end_matches(')')));
-        found.unwrap_or_else(|| text.into())
     }
 }
 
@@ -209,14 +199,12 @@ pub(crate) const CHANGED_IN_ZONE: &str =
 /// Separates a value before and after its change, in the second column of [`AtStake::query`].
 pub(crate) const ARROW: &str = "\u{1f}";
 
-pub(super) const SUCH_AS: &str = ", such as ";
-
-/// Returns [`AtStake::remark`] for the second column of its query. Of a long value, it
+/// Returns [`AtStake::example`] for the second column of its query. Of a long value, it
 /// shows the start and the end.
 #[cfg(feature = "connect")]
 pub(crate) fn example(values: &str) -> String {
     let shown: Vec<_> = values.splitn(2, ARROW).map(abbreviated).collect();
-    format!("{SUCH_AS}{}", shown.join(" → "))
+    shown.join(" → ")
 }
 
 /// Returns a value in quotes. A long one loses its middle, and is followed by its length.

@@ -472,7 +472,7 @@ impl Connection {
                     .into(),
             ));
         }
-        progress.admitted(&plan);
+        progress.planned(&plan);
 
         let report = self.run_steps(&steps, apply, progress).await?;
         progress.committed(&plan.statements[..report.done.len()]);

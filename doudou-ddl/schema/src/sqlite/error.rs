@@ -1,7 +1,7 @@
 //! Errors of planning and applying.
 
 use crate::plan::Conflict;
-use crate::plan::rendered::Plan;
+use crate::plan::Plan;
 
 /// The reason why a SQLite database was not planned or changed. It is unchanged after any error.
 #[derive(Debug, thiserror::Error)]

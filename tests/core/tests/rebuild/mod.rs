@@ -92,7 +92,7 @@ impl Database {
             sqlite::Error::Refused(plan) => plan
                 .changes()
                 .filter(|change| change.is_refused(allow))
-                .map(|change| format!("{}: {}\n", change.object, change.reason))
+                .map(|change| format!("{}: {}\n", change.object(), change.reason()))
                 .collect(),
             sqlite::Error::Conflict(conflict) => conflict.to_string(),
             error => panic!("{structs}: {error}"),

@@ -5,8 +5,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_schema::plan::rendered::{self, Statement};
-use doudou_schema::plan::{ApplyOptions, Error, Options, Progress, Stage};
+use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage, Statement};
 use doudou_test_support::mysql_server::on_a_thread;
 use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{Database, servers};
@@ -187,7 +186,7 @@ struct Meanwhile<'a> {
 }
 
 impl Progress for Meanwhile<'_> {
-    fn planned(&mut self, _: &rendered::Plan) {
+    fn planned(&mut self, _: &Plan) {
         on_a_thread(self.database.run(self.sql)).unwrap();
     }
 }

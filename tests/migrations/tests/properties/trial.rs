@@ -163,8 +163,10 @@ fn done(result: Result<Report, Error>) -> Result<(), String> {
 async fn equal(connection: &mut Connection, schema: &Schema) -> Result<Schema, String> {
     let planned = plan(connection, schema, &options()).await.map_err(|error| error.to_string())?;
     if let Some(statement) = planned.plan.statements.first() {
-        let changes =
-            statement.changes.iter().map(|change| format!("{}: {}", change.object, change.reason));
+        let changes = statement
+            .changes
+            .iter()
+            .map(|change| format!("{}: {}", change.object(), change.reason()));
         return Err(format!(
             "a second plan isn't empty: {}\n  {}",
             changes.collect::<Vec<_>>().join("; "),

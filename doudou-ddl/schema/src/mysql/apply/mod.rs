@@ -15,7 +15,7 @@ use cluster_lock::Lease;
 use monitor::{Canceller, Monitor};
 use wrapper::leftovers;
 
-use super::diff::live::{cluster, rights, scratch, typed_plan};
+use super::diff::live::{self, cluster, rights, scratch};
 use super::session::Connection;
 use crate::mysql::model::Schema;
 use crate::mysql::steps::loss::is_lossy;
@@ -66,7 +66,7 @@ pub async fn apply_without_lock(
     apply: &ApplyOptions,
     progress: &mut dyn Progress,
 ) -> Result<Report, Error> {
-    let (plan, _) = typed_plan(connection, desired, options).await?;
+    let plan = live::plan(connection, desired, options).await?.plan;
     admit(&plan, options, apply)?;
     if !plan.is_empty() {
         connection.require_own_session().await?;
@@ -105,7 +105,7 @@ async fn run(
     apply: &ApplyOptions,
     progress: &mut dyn Progress,
 ) -> Report {
-    progress.admitted(plan);
+    progress.planned(plan);
     connection.trials.findings.clear();
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
@@ -115,16 +115,15 @@ async fn run(
     // Whether the session holds that `LOCK TABLES`.
     let mut is_locked = false;
     while let Some((number, statement)) = statements.next() {
-        let shown = statement.render();
         if progress.interrupted()
             && !is_locked
             && missing_keys(&plan.statements[..number]).is_empty()
         {
             report.interrupted = true;
-            report.not_tried.push(shown);
+            report.not_tried.push(statement.clone());
             break;
         }
-        progress.started(number, &shown);
+        progress.started(number, statement);
         let start = Instant::now();
 
         // The counts of the plan hold only until the first conversion of a table.
@@ -136,7 +135,7 @@ async fn run(
 
         // These two futures run beside the statement, and never finish.
         let cancel = cancel_on(abort_flag, || Box::pin(canceller.cancel()));
-        let watch = monitor.watch(interval, |stage| progress.advanced(number, &shown, stage));
+        let watch = monitor.watch(interval, |stage| progress.advanced(number, statement, stage));
         let work = async {
             // Under `LOCK TABLES`, the session can't read the table of the lease.
             if !is_locked {
@@ -160,9 +159,9 @@ async fn run(
             if is_wrapped && progress.interrupted() {
                 connection.warn(message);
                 report.interrupted = true;
-                report.not_tried.push(shown);
+                report.not_tried.push(statement.clone());
             } else {
-                report.failed = Some(Failed { statement: shown, message });
+                report.failed = Some(Failed { statement: statement.clone(), message });
             }
             break;
         }
@@ -174,11 +173,11 @@ async fn run(
             is_locked = false;
         }
         let took = start.elapsed();
-        progress.done(number, &shown, took);
-        report.done.push(Done { statement: shown, took });
+        progress.done(number, statement, took);
+        report.done.push(Done { statement: statement.clone(), took });
     }
 
-    report.not_tried.extend(statements.map(|(_, statement)| statement.render()));
+    report.not_tried.extend(statements.map(|(_, statement)| statement.clone()));
     let (done, rest) = plan.statements.split_at(report.done.len());
     progress.committed(done);
     if let Some(failed) = &mut report.failed {
@@ -252,7 +251,7 @@ async fn index_repairs(
     desired: &Schema,
     options: &Options,
 ) -> Option<Plan> {
-    let mut rest = typed_plan(connection, desired, options).await.ok()?.0;
+    let mut rest = live::plan(connection, desired, options).await.ok()?.plan;
     let is_repair =
         |change: &Change| matches!(change.object(), Object::Index(_)) && change.at_stake.is_none();
     rest.statements.retain(|statement| statement.changes.iter().all(is_repair));

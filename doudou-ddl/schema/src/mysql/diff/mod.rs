@@ -45,12 +45,12 @@ pub(crate) use {
 use crate::mysql::model::{Schema, Server, Table, by_name};
 use crate::mysql::normalise::unsupported;
 use crate::parallel;
-use crate::plan::{Conflict, Options, Plan, rendered};
+use crate::plan::{Conflict, Options, Plan};
 
 /// Returns the plan that turns `actual` into `desired`.
 ///
 /// The plan is empty if the schemas are equivalent on this server. No rows are read: a change that
-/// depends on rows carries a query that counts them ([`AtStake`](rendered::AtStake)).
+/// depends on rows carries a query that counts them ([`AtStake`](crate::plan::AtStake)).
 ///
 /// # Errors
 /// Returns all conflicts that prevent planning.
@@ -59,29 +59,15 @@ pub fn diff(
     actual: &Schema,
     server: &Server,
     options: &Options,
-) -> Result<rendered::Plan, Vec<Conflict>> {
-    diff_understood(desired, &[], actual, server, options)
-}
-
-/// Like [`diff`], but compares the tables in `understood` (desired tables in the server's own
-/// spelling) in place of their declarations. Statements still use the declared spelling.
-///
-/// # Errors
-/// As [`diff`].
-pub fn diff_understood(
-    desired: &Schema,
-    understood: &[Table],
-    actual: &Schema,
-    server: &Server,
-    options: &Options,
-) -> Result<rendered::Plan, Vec<Conflict>> {
+) -> Result<Plan, Vec<Conflict>> {
     let options = &options.ignoring(&desired.views);
     let completed = complete(desired, actual, server, Changing::Tables);
-    diff_completed(&completed.tables, understood, actual, server, options).map(|plan| plan.render())
+    diff_completed(&completed.tables, &[], actual, server, options)
 }
 
-/// Like [`diff_understood`], for the result of [`complete()`].
-pub fn diff_completed(
+/// Like [`diff`], for the result of [`complete()`]. The tables in `understood` have the server's own
+/// spelling, and are compared in place of their declarations. Statements use the declared spelling.
+pub(crate) fn diff_completed(
     declared: &[Cow<'_, Table>],
     understood: &[Table],
     actual: &Schema,

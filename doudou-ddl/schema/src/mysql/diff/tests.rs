@@ -7,8 +7,7 @@ mod servers;
 use super::{Options, diff};
 use crate::mysql::model::{Charsets, Flavor, Schema, Server};
 use crate::mysql::sql::read_table;
-use crate::plan::Risk;
-use crate::plan::rendered::Plan;
+use crate::plan::{Plan, Risk};
 use servers::{mariadb1011, mysql9};
 
 fn schema(tables: &[&str]) -> Schema {
@@ -122,7 +121,7 @@ fn narrowing_may_fail_and_has_a_row_count_query() {
     let change = plan.changes().next().unwrap();
     assert_eq!(change.risk, Risk::MayFail);
     let stake = change.at_stake.as_ref().unwrap();
-    assert_eq!(stake.what, "rows longer than 40 characters");
+    assert_eq!(stake.to_string(), "rows longer than 40 characters");
     assert!(stake.query.contains("LEFT(CONVERT(`a` USING latin1), 40)"), "{stake:?}");
 }
 

@@ -76,7 +76,7 @@ impl Run<'_> {
                 Err(stop) => {
                     report
                         .not_tried
-                        .extend(steps[first..].iter().map(|step| step.statement.render()));
+                        .extend(steps[first..].iter().map(|step| step.statement.clone()));
                     return self.report_stop(report, group, stop);
                 }
             }
@@ -87,8 +87,8 @@ impl Run<'_> {
     /// Adds the steps of a committed group to the report, and to the progress.
     fn report_done(&mut self, report: &mut Report, group: &[Step], times: Vec<Duration>) {
         for (step, took) in group.iter().zip(times) {
-            self.progress.done(report.done.len(), &step.statement.render(), took);
-            report.done.push(Done { statement: step.statement.render(), took });
+            self.progress.done(report.done.len(), &step.statement, took);
+            report.done.push(Done { statement: step.statement.clone(), took });
         }
     }
 
@@ -152,7 +152,7 @@ impl Run<'_> {
         if self.progress.interrupted() {
             return Err(Stop::Interrupted);
         }
-        self.progress.started(first + at, &step.statement.render());
+        self.progress.started(first + at, &step.statement);
         let start = Instant::now();
 
         // Two helpers run beside the statement, and never finish. One cancels it when the run is
@@ -163,7 +163,7 @@ impl Run<'_> {
         let cancel =
             cancel_on(self.progress.abort_flag(), || Box::pin(monitor::cancel(server, sql)));
         let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
-            self.progress.advanced(first + at, &step.statement.render(), stage);
+            self.progress.advanced(first + at, &step.statement, stage);
         });
         let result = tokio::select! {
             result = self.session.query(&step.statement.sql) => result,
@@ -309,7 +309,7 @@ impl Run<'_> {
                     };
                     return Err(Stop::Outdated(Box::new(RefusedChange {
                         table: statement.table.clone(),
-                        change: change.render(),
+                        change,
                     })));
                 }
             }
@@ -335,6 +335,6 @@ fn refused(step: &Step, fault: &Fault) -> RefusedChange {
     } else {
         Cause::Dependents(vec![fault.message.clone()])
     };
-    let change = step.statement.changes[0].clone().forbidden(what, 1).render();
+    let change = step.statement.changes[0].clone().forbidden(what, 1);
     RefusedChange { table: step.statement.table.clone(), change }
 }

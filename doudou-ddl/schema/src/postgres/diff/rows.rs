@@ -65,9 +65,10 @@ impl Diff<'_> {
         let table = self.label(table);
         let cause = what.into();
         let mut remark = String::new();
+        let mut example = None;
         let rows = match self.facts.count(&query) {
             Ok(rows) => {
-                remark.extend(self.facts.example(&query).as_deref().map(wording::example));
+                example = self.facts.example(&query).as_deref().map(wording::example);
                 Some(rows)
             }
             Err(fault) if fault.is_about_rows() => {
@@ -84,7 +85,7 @@ impl Diff<'_> {
                 None
             }
         };
-        AtStake { query, cause, rows, remark }
+        AtStake { query, cause, rows, remark, example }
     }
 
     /// Like [`count_rows`](Self::count_rows), for the rows that a drop takes.

@@ -453,7 +453,7 @@ impl Release {
         let is_later_pass = self.learned.has_changed;
         let has_unconfirmed_permissions = apply.allow != given.allow && given.confirmed.is_none();
         if is_later_pass || has_unconfirmed_permissions {
-            apply.confirmed = if apply.allow.is_empty() { None } else { Some(pass.plan.render()) };
+            apply.confirmed = if apply.allow.is_empty() { None } else { Some(pass.plan.clone()) };
         }
         apply
     }

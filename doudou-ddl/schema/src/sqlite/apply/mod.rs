@@ -18,7 +18,6 @@ use crate::mysql::model::Schema;
 use crate::plan::wording::example;
 use crate::plan::{
     Allow, AtStake, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused,
-    rendered,
 };
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
@@ -60,7 +59,7 @@ pub(super) async fn foreign_tables(
 
 /// Compares the database with the declared tables and counts the rows at stake.
 ///
-/// A [`Statement`](rendered::Statement) holds all SQL statements for one table. Pending renames are tried and rolled
+/// A [`Statement`] holds all SQL statements for one table. Pending renames are tried and rolled
 /// back, so only they need write access.
 ///
 /// # Errors
@@ -123,8 +122,8 @@ pub async fn plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
-) -> Result<rendered::Plan, Error> {
-    Ok(typed_plan(connection, desired, options).await?.0.render())
+) -> Result<Plan, Error> {
+    Ok(typed_plan(connection, desired, options).await?.0)
 }
 
 pub(super) async fn typed_plan(
@@ -154,18 +153,17 @@ pub async fn apply(
     desired: &Schema,
     options: &Options,
     allow: &[Allow],
-    confirmed: Option<&rendered::Plan>,
-) -> Result<rendered::Plan, Error> {
+    confirmed: Option<&Plan>,
+) -> Result<Plan, Error> {
     let admit = |plan: &Plan| {
         if !refused(plan, allow).is_empty() {
-            return Err(Error::Refused(plan.render()));
+            return Err(Error::Refused(plan.clone()));
         }
-        let is_outdated =
-            !plan.is_empty() && confirmed.is_some_and(|confirmed| *confirmed != plan.render());
+        let is_outdated = !plan.is_empty() && confirmed.is_some_and(|confirmed| confirmed != plan);
         if is_outdated { Err(Error::Outdated) } else { Ok(()) }
     };
     let (plan, _) = execute(connection, desired, options, admit, &mut ()).await??;
-    Ok(plan.render())
+    Ok(plan)
 }
 
 /// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
@@ -189,7 +187,7 @@ pub(super) async fn execute<E>(
             return Ok(Err(refusal));
         }
 
-        progress.admitted(&plan);
+        progress.planned(&plan);
         let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
         if report.interrupted {
             transaction.rollback().await?;
@@ -285,7 +283,7 @@ async fn count_rows(
         let row = row.map_err(|error| rejected(&statement.table, error))?;
         stake.rows = Some(row.try_get(0)?);
         // The query has a second column only if an example was asked for.
-        stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
+        stake.example = row.try_get::<Option<&str>, _>(1).ok().flatten().map(example);
 
         if let Some(loss) = change.limited_loss() {
             losses.push((statement.table.clone(), loss.clone()));
@@ -311,17 +309,16 @@ async fn run_checked(
     for (number, statement) in statements.iter().enumerate() {
         if progress.interrupted() {
             // The caller rolls back, so the statements that have run count as not tried too.
-            let not_tried = statements.iter().map(Statement::render).collect();
+            let not_tried = statements.to_vec();
             return Ok(Report { interrupted: true, not_tried, ..Report::default() });
         }
-        let shown = statement.render();
-        progress.started(number, &shown);
+        progress.started(number, statement);
         let took = match renames.get(number) {
             Some(took) => *took,
             None => run(connection, statement).await?,
         };
-        progress.done(number, &shown, took);
-        report.done.push(Done { statement: shown, took });
+        progress.done(number, statement, took);
+        report.done.push(Done { statement: statement.clone(), took });
     }
     if let Some(baseline) = baseline {
         baseline.verify(connection, rest).await?;

@@ -10,8 +10,7 @@ use doudou_db::{Shape, Tables};
 use doudou_schema::Connection;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::{Column, Table, Type};
-use doudou_schema::plan::rendered::Statement;
-use doudou_schema::plan::{self, Allow, ApplyOptions, Options, Progress, Report};
+use doudou_schema::plan::{self, Allow, ApplyOptions, Options, Progress, Report, Statement};
 use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_test_support::mysql_server::on_a_thread;
 

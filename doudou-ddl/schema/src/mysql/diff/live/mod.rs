@@ -28,15 +28,13 @@ use crate::mysql::{inspect, naming, sql};
 use crate::plan::wording::example;
 use crate::plan::{
     Allow, AtStake, Cause, Change, Effect, Error, Estimate, Kept, Options, Plan, Refusal, Risk,
-    rendered,
 };
 
 /// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Planned {
     /// The plan, with row counts and table size estimates.
-    pub plan: rendered::Plan,
+    pub plan: Plan,
     /// Tables that are unreadable or use unsupported features. They are never changed.
     pub inexpressible: Vec<Kept>,
 }
@@ -55,16 +53,6 @@ pub async fn plan(
     desired: &Schema,
     options: &Options,
 ) -> Result<Planned, Error> {
-    let (plan, inexpressible) = typed_plan(connection, desired, options).await?;
-    Ok(Planned { plan: plan.render(), inexpressible })
-}
-
-/// Returns the parts of [`plan()`] before they are rendered.
-pub(crate) async fn typed_plan(
-    connection: &mut Connection,
-    desired: &Schema,
-    options: &Options,
-) -> Result<(Plan, Vec<Kept>), Error> {
     let mut inspected = inspect::read(connection, desired).await?;
     let server = connection.server().clone();
     let naming = naming(&server);
@@ -90,7 +78,7 @@ pub(crate) async fn typed_plan(
     };
     let mut plan = compare(&[])?;
     if plan.is_empty() {
-        return Ok((plan, inspected.inexpressible));
+        return Ok(Planned { plan, inexpressible: inspected.inexpressible });
     }
 
     // The differing tables are compared again in the server's own spelling.
@@ -131,7 +119,7 @@ pub(crate) async fn typed_plan(
         connection.steps.block_cluster();
     }
     connection.measure_plan().await?;
-    Ok((plan, inspected.inexpressible))
+    Ok(Planned { plan, inexpressible: inspected.inexpressible })
 }
 
 /// Fails if the server rejects one of the `tables` that the plan changes. `refusals` are those of
@@ -246,7 +234,7 @@ fn read_count(change: &mut Change, answers: &mut std::slice::Iter<'_, sqlx::Resu
         Some(Ok([row, ..])) => {
             stake.rows = row.number(0);
             if row.bytes(1).is_some() {
-                stake.remark += &example(&row.text(1));
+                stake.example = Some(example(&row.text(1)));
             }
         }
         Some(Err(error)) => stake.remark += &format!(" ({})", error::describe(error)),

@@ -18,7 +18,7 @@ use crate::mysql::steps::trials::{Finding, SCRATCH, Trials};
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
     Algorithm, Cost, Edit, Error, Lock, Object, Sign, Statement, TableLock, Work, Wrapper,
-    rendered, split_alter,
+    split_alter,
 };
 
 const INSTANT: &str = "ALGORITHM=INSTANT";
@@ -39,8 +39,8 @@ impl Connection {
     /// See [`crate::Connection::cost`].
     #[doc(hidden)]
     #[must_use]
-    pub fn cost(&self, statement: &rendered::Statement) -> Option<Cost> {
-        self.steps.by_sql.get(&statement.sql).map(|step| step.cost)
+    pub fn cost(&self, statement: &Statement) -> Option<Cost> {
+        self.steps.of(statement).map(|step| step.cost)
     }
 
     /// Returns the cost of an `ALTER TABLE` with the user's `ALGORITHM` and `LOCK`.

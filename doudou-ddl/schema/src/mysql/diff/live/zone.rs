@@ -337,7 +337,7 @@ async fn outcome(
         let mut stake = AtStake::new(query, "rows that were computed in another time zone");
         stake.rows = Some(rows);
         if options.shows_values {
-            stake.remark += &example(&row.text(1));
+            stake.example = Some(example(&row.text(1)));
         }
 
         let reason = "computed again if the table is copied; `--time-zone` sets the zone for that";

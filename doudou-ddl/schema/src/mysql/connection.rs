@@ -35,7 +35,7 @@ impl Connection {
     pub(crate) async fn open(options: &ConnectOptions, waits: Waits) -> Result<Self, Error> {
         let lock_wait_timeout = waits.table.unwrap_or(options.lock_wait_timeout);
         let options = ConnectOptions { lock_wait_timeout, ..options.clone() };
-        let connection = database::Connection::connect(&options).await?;
+        let connection = database::Connection::open(&options).await?;
 
         // Only the open connection shows whether the server is MariaDB, which accepts 0.
         if waits.table.is_some_and(|wait| wait.is_zero()) && !connection.server().is_mariadb() {

@@ -103,7 +103,7 @@ pub(crate) async fn take(
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::LockUnavailable(error.to_string()))?;
-    let options = connection.target.clone();
+    let options = connection.options.clone();
     let (stop, stopped) = oneshot::channel();
     let thread =
         std::thread::spawn(move || runtime.block_on(renew(options, quoted_holder, stopped)));
@@ -142,7 +142,7 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
 async fn send(slot: &mut Option<Connection>, options: &ConnectOptions, sql: String) -> bool {
     let connection = match slot.take() {
         Some(connection) => Ok(connection),
-        None => Connection::connect(options).await,
+        None => Connection::open(options).await,
     };
     let Ok(mut connection) = connection else { return false };
     let has_succeeded = connection.query(sql).await.error.is_none();

@@ -36,7 +36,7 @@ impl Monitor {
                  WHERE name = 'events_stages_current' AND enabled = 'YES')"
             )
         };
-        Self { options: connection.target.clone(), query, batcher: None }
+        Self { options: connection.options.clone(), query, batcher: None }
     }
 
     /// Reports the current stage once per `interval` until the future is dropped. An error is
@@ -119,7 +119,7 @@ impl Canceller {
         } else {
             None
         };
-        Self { options: connection.target.clone(), target }
+        Self { options: connection.options.clone(), target }
     }
 
     /// Cancels the running statement. If that fails, `lock-status` still names it.

@@ -6,10 +6,8 @@
 //!
 #![doc = include_str!("rules.md")]
 
-mod options;
-
 pub use doudou_connect::mysql::session::STRICT;
-pub use options::{ConnectOptions, Tls};
+pub use doudou_connect::mysql::{ConnectOptions, Tls};
 
 pub use super::apply::lock::lock_status;
 pub use super::apply::{apply, apply_without_lock};

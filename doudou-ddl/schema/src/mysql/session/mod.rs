@@ -8,11 +8,10 @@ mod zone;
 use std::fmt;
 use std::sync::Weak;
 
-use doudou_connect::mysql;
 use doudou_connect::mysql::batch::{Answer, Batcher, Each};
 use doudou_connect::mysql::session::Session;
+use doudou_connect::mysql::{self, ConnectOptions};
 
-use super::database::ConnectOptions;
 use super::remembered::Remembered;
 use super::steps::Steps;
 use super::steps::trials::Trials;
@@ -37,9 +36,8 @@ pub struct Connection {
     pub(super) trials: Trials,
     /// The tables that needn't be read again. `None` unless the connection serves one sync.
     pub(crate) remembered: Option<Remembered>,
-    /// The options that name the chosen host, and their released form.
-    pub(super) target: mysql::ConnectOptions,
-    options: ConnectOptions,
+    /// The options that name the chosen host.
+    pub(super) options: ConnectOptions,
     pub(crate) warnings: Vec<String>,
     /// Whether the server was chosen from a host list.
     pub(super) is_listed: bool,
@@ -67,20 +65,15 @@ impl Connection {
     /// Fails if the options are invalid, the server is unreachable or rejects the login, the
     /// database does not exist, or the server is older than MySQL 5.7 or MariaDB 10.3.
     pub async fn open(options: &ConnectOptions) -> Result<Self, Error> {
-        Self::connect(&options.into()).await
-    }
-
-    pub(crate) async fn connect(target: &mysql::ConnectOptions) -> Result<Self, Error> {
         let mysql::Opened { batcher, session, options, warnings, is_listed } =
-            mysql::open(target).await?;
+            mysql::open(options).await?;
         Ok(Self {
             batcher,
             session,
             steps: Steps::default(),
             trials: Trials::default(),
             remembered: None,
-            options: (&options).into(),
-            target: options,
+            options,
             warnings,
             is_listed,
             allows_unsafe_topology: false,

@@ -24,7 +24,7 @@ impl Connection {
         &mut self,
         wait: Duration,
     ) -> Result<(Option<Lease>, Self), Error> {
-        let mut holder = Self::connect(&self.target).await?;
+        let mut holder = Self::open(&self.options).await?;
         holder.is_pooled = Some(self.is_pooled().await?);
         holder.allows_unsafe_topology = self.allows_unsafe_topology;
         // It is idle for as long as the sync takes, which may be days.

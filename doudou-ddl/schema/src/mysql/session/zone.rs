@@ -56,6 +56,6 @@ impl Connection {
 
     pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
         let clock = self.session.clock.as_ref();
-        zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.target).await
+        zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.options).await
     }
 }

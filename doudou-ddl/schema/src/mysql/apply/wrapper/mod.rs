@@ -27,7 +27,7 @@ const IS_UTC: &str = "SELECT 1 FROM DUAL WHERE @@global.time_zone IN ('+00:00', 
 
 /// Fails if the tool could reach another server than the connection's.
 pub(crate) fn check(connection: &mut Connection, wrapper: &Wrapper) -> Result<(), Error> {
-    let options = &connection.target;
+    let options = &connection.options;
     let (wrong, right) = match options.socket {
         Some(_) => ("{HOST}", "{SOCKET}"),
         None => ("{SOCKET}", "{HOST} and {PORT}"),
@@ -151,7 +151,7 @@ pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> R
 
 /// Returns the wrapper's command for a statement, with its placeholders filled in.
 fn command(connection: &Connection, statement: &Statement, table: &str) -> Option<Command> {
-    let options = &connection.target;
+    let options = &connection.options;
     let (head, _) = split_alter(&statement.sql)?;
     let words = connection.trials.wrapper.as_ref()?.arguments([
         connection.database(),

@@ -9,21 +9,24 @@ extern crate self as doudou_ddl;
 #[cfg(feature = "commands")]
 #[doc(hidden)]
 pub mod cli;
+#[cfg(feature = "mysql")]
 pub mod emit;
+#[cfg(feature = "mysql")]
+mod mysql;
 
-pub use doudou_ddl_codegen::{ParseError, Parsed, compile, parse};
+pub use doudou_ddl_codegen::{ParseError, Parsed, Schema, compile, declared, parse};
 pub use doudou_macros::Table;
 #[cfg(feature = "mysql")]
-pub use doudou_schema::mysql::database;
-#[cfg(feature = "mysql")]
-pub use doudou_schema::mysql::database::{apply, inspect};
-pub use doudou_schema::mysql::diff::diff;
-pub use doudou_schema::mysql::model::{Schema, Server};
-pub use doudou_schema::mysql::{model, normalise, sql};
-pub use doudou_schema::plan::{
-    Allow, AtStake, Attribute, Cause, Change, Conflict, Edit, Effect, Estimate, IndexState, Kept,
-    Object, Options, Plan, Risk, Sign, Statement,
-};
+pub use doudou_schema::library::mysql as database;
 #[cfg(feature = "sqlite")]
-pub use doudou_schema::sqlite;
-pub use emit::emit;
+pub use doudou_schema::library::sqlite;
+#[cfg(any(feature = "mysql", feature = "sqlite"))]
+pub use doudou_schema::{
+    mysql::model::{self, Server},
+    plan::{
+        Allow, AtStake, Attribute, Cause, Change, Conflict, Edit, Effect, Estimate, IndexState,
+        Kept, Object, Options, Plan, RefusedChange, Risk, Sign, Statement,
+    },
+};
+#[cfg(feature = "mysql")]
+pub use mysql::diff;

@@ -4,4 +4,5 @@ mod dao;
 pub mod parse;
 
 pub use dao::compile;
+pub use doudou_model::declared::{self, Schema};
 pub use parse::{ParseError, Parsed, parse};

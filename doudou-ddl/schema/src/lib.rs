@@ -14,6 +14,8 @@ pub mod connection;
 #[cfg(feature = "connect")]
 mod dialect;
 mod fills;
+#[cfg(any(feature = "mysql", feature = "sqlite"))]
+pub mod library;
 pub mod matching;
 pub mod mysql;
 pub mod naming;

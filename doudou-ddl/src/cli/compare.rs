@@ -15,8 +15,8 @@ use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Error, Options, Wrapper};
 use doudou_schema::release::{
-    Finding, Identity, ON_STANDARD_ERROR, Pass, Release, Role, Settings, Verdict, Version,
-    protection, records,
+    COMMAND_VERSION, Finding, Identity, ON_STANDARD_ERROR, Pass, Release, Role, Settings, Verdict,
+    Version, protection, records,
 };
 
 use super::arguments::{self, Compare, Online};
@@ -26,9 +26,6 @@ use super::overview::Reader;
 use super::plan_file::{Content, PlanFile};
 use super::session::Session;
 use super::{domain, dropped_tables, output, overview, pending, selection, text};
-
-/// The name under which the records know the structs of the command.
-pub(crate) const COMMAND_VERSION: &str = "doudou-ddl sync";
 
 impl Compared<'_> {
     /// Returns the line that names the plan's database.
@@ -102,7 +99,7 @@ impl Compared<'_> {
         let kept = text::kept(&self.pass.plan.kept);
         let pending = pending::remaining(&self.pass.survey) + &self.external_tables();
         let tenants = pending::tenants(&self.pass.survey);
-        let tables = self.declared.declared.len();
+        let tables = self.declared.schema.tables.len();
         let summary = if !self.for_records.is_empty() {
             self.announce_own_tables() + "no other table changes"
         } else if !pending.is_empty() {
@@ -211,14 +208,12 @@ impl<'a> Inputs<'a> {
             None => None,
         };
 
-        let mut options = selection::options(session);
-        options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
-        options.ignored_tables.extend(external.iter().cloned());
-        options.shares_database = !external.is_empty();
+        let mut options = Options::default();
+        options.prefix.clone_from(&session.prefix);
+        options.add_declarations(&declared.schema);
         options.time_zone.clone_from(&compare.time_zone);
         options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
         options.ignore_order = compare.ignore_order;
-        options.reads_zero.clone_from(&declared.reads_zero);
         options.prune = compare.prune;
         options.skips_drop_counts = matches!(purpose, Purpose::Check);
         // Proving that a conversion loses no value needs to keep writers out, but an online tool
@@ -244,13 +239,13 @@ impl<'a> Inputs<'a> {
 
     /// Returns the release that plans and runs the changes.
     fn release(&self, session: &Session<'_>) -> Release {
-        let tables = &self.declared.declared;
+        let tables = &self.declared.schema.tables;
         let sync = self.purpose.sync();
         let version = Version::new("", COMMAND_VERSION, self.target.kind(), tables, Duration::ZERO);
 
         let settings = Settings {
             is_review: matches!(self.purpose, Purpose::Document | Purpose::Review),
-            numbered_enums: self.declared.numbered_enums().into_iter().collect(),
+            numbered_enums: self.declared.schema.numbered_enums(),
             ignores_versions: self.compare.ignore_versions,
             ignores_mentions: self.compare.ignore_mentions,
             allowed_drops: sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default(),

@@ -1,6 +1,7 @@
 //! JSON output of plans and schemas.
 
-use doudou_ddl::{Kept, Schema};
+use doudou_ddl::Kept;
+use doudou_ddl::model::Schema;
 use doudou_schema::connection::Server;
 use doudou_schema::plan::Cost;
 use doudou_schema::release::{Finding, Pass};

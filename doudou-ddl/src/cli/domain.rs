@@ -19,7 +19,7 @@ use super::session::Session;
 pub(crate) fn declared(session: &Session<'_>) -> Result<Parsed, Failure> {
     let folder = folder(session.common.domain.as_deref())?;
     let parsed = read(&folder, session)?;
-    let tables = parsed.declared.len();
+    let tables = parsed.schema.tables.len();
     session.detail(&format!("{} declares {tables} tables", folder.display()));
     Ok(parsed)
 }
@@ -48,7 +48,7 @@ pub(crate) fn tables_if_valid(session: &Session<'_>, prefix: &str) -> Option<Vec
     let Some(path) = find(session.common.domain.as_deref()) else { return Some(Vec::new()) };
     let kind = session.database().map_or(Kind::TOLERANT, Target::kind);
     let parsed = declare(&path, prefix, kind).ok()?;
-    (!parsed.diagnostics.has_errors()).then_some(parsed.declared)
+    (!parsed.diagnostics.has_errors()).then_some(parsed.schema.tables)
 }
 
 /// Returns the given domain, or else the default one if it exists.

@@ -8,9 +8,8 @@ use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::Table;
 use doudou_schema::plan::Error;
 use doudou_schema::release::history::{self, Event};
-use doudou_schema::release::{Version, protection, records};
+use doudou_schema::release::{COMMAND_VERSION, Version, protection, records};
 
-use super::compare::COMMAND_VERSION;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{domain, output, prefix, settings};

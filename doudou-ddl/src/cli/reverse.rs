@@ -4,10 +4,10 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use doudou_build::syntax::package_settings;
-use doudou_ddl::Parsed;
 use doudou_ddl::emit::{EmitError, FileEdit, list_as_external, update_for_rows, write};
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::{CRUD_PREFIX, external_tables, manifest_path};
+use doudou_ddl::{Parsed, Schema};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
 use doudou_schema::naming::Naming;
@@ -105,7 +105,7 @@ impl Reverse<'_> {
 
     async fn read_tables(&self, connection: &mut Connection) -> Result<Tables, Failure> {
         let prefix = &*self.session.prefix;
-        let declared = &self.parsed.declared;
+        let declared = &self.parsed.schema.tables;
         let mapping = domain::mapping(&self.folder);
         let naming = connection.naming();
 
@@ -145,7 +145,7 @@ impl Reverse<'_> {
         mapping: Mapping,
     ) -> Result<Described, Failure> {
         let prefix = &*self.session.prefix;
-        let declared = &self.parsed.declared;
+        let declared = &self.parsed.schema.tables;
         // A struct may name a table without the prefix.
         let mut names =
             declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
@@ -172,7 +172,7 @@ impl Reverse<'_> {
         let external = external_tables(&self.folder);
         for table in tables {
             if naming.is_listed(&external, &self.session.prefix, &table.full_name().to_string())
-                && let Some(declared) = naming.find(&self.parsed.declared, &naming.of(table))
+                && let Some(declared) = naming.find(&self.parsed.schema.tables, &naming.of(table))
             {
                 reverse::keep_instants(connection, table, declared);
             }
@@ -182,7 +182,7 @@ impl Reverse<'_> {
     /// Reduces a description to the tables whose structs are to be written or edited, and then adds
     /// the structs that `--tables` doesn't name.
     fn select(&self, naming: &Naming, described: &mut Described) -> Result<(), Failure> {
-        let Parsed { declared, views, .. } = &self.parsed;
+        let Schema { tables: declared, views, .. } = &self.parsed.schema;
         described.approximate.retain(|name| naming.find(views, &naming.parse(name)).is_none());
         selection::leave_out(self.session, naming, declared, described);
         selection::only(naming, &self.arguments.tables, &self.session.prefix, described)?;
@@ -203,7 +203,7 @@ impl Reverse<'_> {
     ) -> Result<bool, Failure> {
         let may_ask = !self.arguments.dry_run && !self.arguments.yes && output::can_ask();
         let kind = self.session.database()?.kind();
-        let undone = undone_declarations(kind, naming, &self.parsed.declared, tables);
+        let undone = undone_declarations(kind, naming, &self.parsed.schema.tables, tables);
         let loses_nothing = unsynced_fields.is_empty() && undone.is_empty();
         if !may_ask || loses_nothing {
             return Ok(true);
@@ -217,7 +217,7 @@ impl Reverse<'_> {
     /// Returns the edit that adds the tables without a struct to `external-tables`, if the package
     /// has such a list.
     fn list_new_tables_as_external(&self, naming: &Naming, tables: &[Table]) -> Option<FileEdit> {
-        let structs = self.parsed.declared.iter().chain(&self.parsed.views);
+        let structs = self.parsed.schema.tables.iter().chain(&self.parsed.schema.views);
         let known: HashSet<_> = structs.map(|table| naming.of(table)).collect();
         let new = tables.iter().filter(|table| !known.contains(&naming.of(table)));
         list_as_external(&self.folder, &self.session.prefix, new)

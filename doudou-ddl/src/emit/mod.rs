@@ -148,7 +148,7 @@ pub use external::list_as_external;
 pub use fresh::File;
 #[doc(hidden)]
 pub use fresh::{emit_declared, emit_for_service};
-pub use mysql::{emit, emit_wide, update, update_understood};
+pub use mysql::{emit, emit_wide, update};
 #[doc(hidden)]
 pub use types::type_path;
 pub use update::{EmitError, FileEdit, write};

@@ -3,21 +3,24 @@
 use std::path::Path;
 
 use doudou_schema::mysql::describe::{Structs, describe};
+use doudou_schema::mysql::lower;
+use doudou_schema::parallel;
 
 use super::{EmitError, File, FileEdit, emit_declared, update_declared};
-use crate::model::{Mapping, Schema, Server, Table};
+use crate::model::{Mapping, Schema, Server};
 use crate::parse::{ParseError, Parsed, mapping, parse};
 
 /// Generates a file for each table whose name begins with `prefix`, and `mod.rs`.
 ///
-/// Attributes that equal the server's defaults are omitted. Parsing the files gives the same
-/// tables.
+/// Attributes that equal the server's defaults are omitted. In a package with
+/// `wide-columns = false`, parsing the files gives the same tables. For any other package, use
+/// [`emit_wide`], or [`update`], which reads that setting.
 #[must_use]
 pub fn emit(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
     emit_declared(prefix, &describe(&Structs::default(), actual, prefix, server, Mapping::Narrow))
 }
 
-/// Like [`emit`], for a package with `wide-columns = true`; see [`parse`](mod@crate::parse).
+/// Like [`emit`], for a package with wide columns, which are the default; see [`parse`](mod@crate::parse).
 #[must_use]
 pub fn emit_wide(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
     emit_declared(prefix, &describe(&Structs::default(), actual, prefix, server, Mapping::Wide))
@@ -42,22 +45,6 @@ pub fn update(
     server: &Server,
     overwrite: bool,
 ) -> Result<Vec<FileEdit>, EmitError> {
-    update_understood(domain, prefix, &[], actual, server, overwrite)
-}
-
-/// Like [`update`], but uses the server's own rendering of some declared tables for the comparison.
-///
-/// # Errors
-///
-/// As [`update`].
-pub fn update_understood(
-    domain: &Path,
-    prefix: &str,
-    understood: &[Table],
-    actual: &Schema,
-    server: &Server,
-    overwrite: bool,
-) -> Result<Vec<FileEdit>, EmitError> {
     let parsed = match parse(domain, prefix) {
         Ok(parsed) if parsed.diagnostics.has_errors() => {
             return Err(EmitError::Structs(Box::new(parsed.diagnostics)));
@@ -69,6 +56,8 @@ pub fn update_understood(
     let describe_with = |structs| describe(&structs, actual, prefix, server, mapping(domain));
     // Regenerated files don't keep the spelling of the existing structs.
     let fresh = if overwrite { Some(describe_with(Structs::default())) } else { None };
-    let structs = Structs { declared: &parsed.declared, lowered: Some(&parsed.schema), understood };
+    let declared = &parsed.schema.tables;
+    let lowered = Schema { tables: parallel::map(declared, lower::lenient), views: Vec::new() };
+    let structs = Structs { declared, lowered: Some(&lowered), understood: &[] };
     update_declared(domain, prefix, &parsed, &describe_with(structs), fresh.as_deref())
 }

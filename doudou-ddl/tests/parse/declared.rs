@@ -71,7 +71,7 @@ fn name(namespace: Option<&str>, name: &str) -> TableName {
 fn fields_keep_their_meaning_and_their_sql() {
     let parsed = read(RICH, Kind::Postgres);
     assert_eq!(parsed.diagnostics.to_string(), "");
-    let [account, order, partition, admin] = &parsed.declared[..] else { panic!() };
+    let [account, order, partition, admin] = &parsed.schema.tables[..] else { panic!() };
     let role = Type::Enum { name: name(Some("auth"), "Odd.Role"), labels: vec!["Admin".into()] };
     let types: Vec<_> = account.columns[1..].iter().map(|column| column.ty.clone()).collect();
     assert_eq!(types, [Type::Text, Type::List(role.into()), Type::Uuid, Type::Bool, Type::Address]);

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 
 use doudou_ddl::model::{Charsets, Flavor, Server};
 use doudou_ddl::parse::{ATTRIBUTES, Parsed, parse};
-use doudou_ddl::sql::create_table;
+use doudou_schema::mysql::lower;
+use doudou_schema::mysql::sql::create_table;
 
 fn cases() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/domain")
@@ -48,14 +49,14 @@ fn server() -> Server {
 /// The tables as SQL, each with the names that it and its columns had before.
 fn tables(parsed: &Parsed) -> String {
     let mut text = String::new();
-    for table in &parsed.schema.tables {
+    for table in parsed.schema.tables.iter().map(lower::lenient) {
         text.push_str(&format!("-- {}\n", parsed.places[&table.name]));
         text.extend(table.renamed_from.iter().map(|from| format!("-- was {from}\n")));
         for column in &table.columns {
             let from = column.renamed_from.iter();
             text.extend(from.map(|from| format!("-- `{}` was {from}\n", column.name)));
         }
-        text.push_str(&format!("{};\n\n", create_table(table, true, &server())));
+        text.push_str(&format!("{};\n\n", create_table(&table, true, &server())));
     }
     text
 }

@@ -1,13 +1,12 @@
-//! Planning and applying through the library, on every server.
+//! Planning and applying in MySQL's model, on every server.
 
 use std::time::Duration;
 
-use doudou_ddl::{
-    Allow, Options, Schema, Statement,
-    database::{
-        Algorithm, ApplyOptions, ConnectOptions, Connection, Error, Lock, Progress, Report, apply,
-        inspect, lock_status, plan,
-    },
+use doudou_ddl::model::Schema;
+use doudou_ddl::{Allow, Options, Statement};
+use doudou_schema::mysql::database::{
+    Algorithm, ApplyOptions, ConnectOptions, Connection, Error, Lock, Progress, Report, apply,
+    inspect, lock_status, plan,
 };
 use doudou_test_support::mysql_server::{Database, TestServer, servers};
 

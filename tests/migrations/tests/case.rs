@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use doudou_ddl::{Allow, Options, Schema};
+use doudou_ddl::model::Schema;
+use doudou_ddl::{Allow, Options};
 use doudou_test_support::mysql_server::{Database, TestServer};
 
 /// A case.

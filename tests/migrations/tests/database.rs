@@ -1,9 +1,7 @@
 //! Connecting, inspecting and trying definitions, on every server.
 
-use doudou_ddl::{
-    database::{ConnectOptions, Connection, Tls, ask, inspect},
-    model::Table,
-};
+use doudou_ddl::model::Table;
+use doudou_schema::mysql::database::{ConnectOptions, Connection, Tls, ask, inspect};
 use doudou_test_support::mysql_server::{Database, servers};
 use doudou_test_support::needs;
 

@@ -181,7 +181,9 @@ async fn tidb_clauses_are_never_dropped_silently() {
     project.run_at(&proxy.url, "-q sync -r").ended(0).prints("`t` is skipped");
 
     let read = |options| {
-        doudou_ddl::sql::read_table(&format!("CREATE TABLE t (`a` int, PRIMARY KEY (a) {options}"))
+        doudou_schema::mysql::sql::read_table(&format!(
+            "CREATE TABLE t (`a` int, PRIMARY KEY (a) {options}"
+        ))
     };
     assert!(read("/*T![clustered_index] CLUSTERED */)").is_ok());
     for clause in [

@@ -1,9 +1,10 @@
 //! Changes on MySQL and MariaDB beside other sessions.
 
 use doudou_connect::Target;
-use doudou_ddl::database::{ApplyOptions, Lock, Progress, Report, apply};
-use doudou_ddl::{Options, Schema, Statement};
+use doudou_ddl::model::Schema;
+use doudou_ddl::{Options, Statement};
 use doudou_schema::Connection;
+use doudou_schema::mysql::database::{ApplyOptions, Lock, Progress, Report, apply};
 use doudou_test_support::mysql_server::{Database, on_a_thread, servers};
 use sqlx::Executor as _;
 

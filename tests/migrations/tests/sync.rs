@@ -1,10 +1,12 @@
-//! One run of a case through the library, as text.
+//! One run of a case through the planner, as text.
 
 use std::fmt::{Display, Write as _};
 use std::path::Path;
 
-use doudou_ddl::database::{ApplyOptions, Connection, Error, Planned, apply, plan};
-use doudou_ddl::{Allow, Change, Kept, Schema, parse};
+use doudou_ddl::model::Schema;
+use doudou_ddl::{Allow, Change, Kept, parse};
+use doudou_schema::mysql::database::{ApplyOptions, Connection, Error, Planned, apply, plan};
+use doudou_schema::mysql::lower;
 use doudou_test_support::mysql_server::Database;
 
 use crate::case::Case;
@@ -86,7 +88,11 @@ fn parse_structs(case: &Case) -> Result<Schema, String> {
     }
     let place = Path::new("tests/migrations/cases").join(&case.name);
     let findings = findings.replace(&format!("{}/", place.display()), "");
-    if parsed.diagnostics.has_errors() { Err(findings) } else { Ok(parsed.schema) }
+    if parsed.diagnostics.has_errors() {
+        Err(findings)
+    } else {
+        Ok(lower::schema(&parsed.schema.tables).unwrap())
+    }
 }
 
 async fn open(database: &Database) -> Connection {

@@ -3,7 +3,7 @@
 use std::io::{self, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 
-use doudou_ddl::database::Connection;
+use doudou_schema::mysql::database::Connection;
 use doudou_test_support::mysql_server::{mariadb, servers};
 use doudou_test_support::needs;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _};

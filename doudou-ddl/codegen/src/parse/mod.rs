@@ -19,7 +19,7 @@
 //! # std::fs::remove_file(&file)?;
 //! assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
 //! let user = parsed.schema.table("app_user").ok_or("no such table")?;
-//! assert_eq!(user.options.comment, "Accounts.");
+//! assert_eq!(user.comment, "Accounts.");
 //! assert!(user.column("nick").is_some_and(|nick| nick.nullable));
 //! # Ok(())
 //! # }
@@ -74,7 +74,6 @@ mod index;
 mod key_part;
 mod keys;
 mod manifest;
-mod mysql;
 mod names;
 mod problem;
 mod reader;
@@ -105,7 +104,6 @@ pub use manifest::{
     depends_on, external_tables, manifest_path, mapping, runtime_name,
 };
 pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
-pub use mysql::parse;
 pub use names::{column_name, snake_case};
 #[doc(inline)]
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
@@ -116,8 +114,8 @@ pub use stored::StoredTypes;
 #[doc(hidden)]
 pub use types::enum_type_name;
 
+use doudou_model::declared::Schema;
 pub use doudou_model::declared::names::{foreign_key_name, index_name};
-use doudou_model::mysql::model::Schema;
 use doudou_model::parallel;
 use doudou_model::{Kind, declared};
 use draft::Draft;
@@ -129,17 +127,6 @@ use reader::{Reader, Struct};
 pub struct Parsed {
     /// The declared tables. Complete only if there are no errors.
     pub schema: Schema,
-    /// The tables in terms of no database.
-    #[doc(hidden)]
-    pub declared: Vec<declared::Table>,
-    /// The structs with `#[dd(view)]`, which `declared` lacks.
-    #[doc(hidden)]
-    pub views: Vec<declared::Table>,
-    /// Whether a field can read its column's zero, by full table name and column name. Only fields
-    /// whose Rust type decides that have an entry. It is the value for the plan's option of this
-    /// name.
-    #[doc(hidden)]
-    pub reads_zero: BTreeMap<(String, String), bool>,
     /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
     pub places: BTreeMap<String, String>,
     /// All errors and warnings.
@@ -150,28 +137,6 @@ pub struct Parsed {
     /// The files that were read.
     #[doc(hidden)]
     pub files: Vec<PathBuf>,
-}
-
-impl Parsed {
-    /// Returns the table's and the column's name for each field that is an enum with a `repr`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn numbered_enums(&self) -> Vec<(String, String)> {
-        let mut found = Vec::new();
-        for table in &self.declared {
-            for column in &table.columns {
-                if !matches!(column.ty, declared::Type::Int { .. }) {
-                    continue;
-                }
-                // Among the integer columns, only those of enums have an entry in `reads_zero`.
-                let key = (table.full_name().to_string(), column.name.clone());
-                if self.reads_zero.contains_key(&key) {
-                    found.push(key);
-                }
-            }
-        }
-        found
-    }
 }
 
 /// The position of a struct in its source file.
@@ -269,7 +234,24 @@ fn warn_about_columns(
     }
 }
 
-/// Like [`parse`], for any database. It fills `declared` and leaves `schema` empty.
+/// Reads the tables that the structs of a domain declare.
+///
+/// `domain` is a single file or a folder. If the folder has a `mod.rs`, or a file of the same name
+/// beside it, the module tree is read as rustc reads it, and a file without a `mod` declaration
+/// causes a warning. Otherwise every file of the folder is read.
+///
+/// Each struct that derives `Table` is a table. Its name is `prefix` plus the struct name in snake
+/// case, or plus `#[dd(name = "…")]`. [`ATTRIBUTES`] lists the attributes. Errors in the structs
+/// are collected in [`Parsed::diagnostics`]. They include what MySQL can't hold.
+///
+/// # Errors
+///
+/// There is no such folder or file, or it can't be read.
+pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
+    declare(domain, prefix, Kind::MySql)
+}
+
+/// Like [`parse`], with the rules of any database.
 ///
 /// A table with a namespace is `namespace.name` in [`Parsed::places`].
 #[doc(hidden)]
@@ -307,20 +289,19 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
         places.insert(name, diagnostics.locate(span));
     }
 
-    let (declared, views) = declared::split_views(tables);
-    Ok(Parsed {
-        schema: Schema::default(),
-        declared,
+    let (tables, views) = declared::split_views(tables);
+    let schema = Schema {
+        tables,
         views,
+        ignored_tables: ignored_tables(domain),
+        external_tables: external_tables(domain),
+        has_errors: diagnostics.has_errors(),
         reads_zero,
-        places,
-        diagnostics,
-        sites,
-        files: files.into_iter().collect(),
-    })
+    };
+    Ok(Parsed { schema, places, diagnostics, sites, files: files.into_iter().collect() })
 }
 
-/// Builds [`Parsed::reads_zero`]. `tables` are those that [`check`] took out of `drafts`.
+/// Builds [`Schema::reads_zero`]. `tables` are those that [`check`] took out of `drafts`.
 fn collect_reads_zero(
     tables: &[declared::Table],
     drafts: &[Draft],

@@ -9,19 +9,28 @@ mod column;
 mod described;
 mod finding;
 mod keys;
+#[doc(hidden)]
 pub mod names;
+#[doc(hidden)]
 pub mod reading;
+mod schema;
+#[doc(hidden)]
 pub mod words;
 
 use std::fmt;
 
 pub(crate) use check::check;
 pub use column::{Auto, Column, DefaultValue, Generated, Type};
-pub use described::{Described, Kept};
-pub use finding::{Conflict, Finding, Part, Place};
+#[doc(hidden)]
+pub use described::Described;
+pub use described::Kept;
+pub use finding::Conflict;
+#[doc(hidden)]
+pub use finding::{Finding, Part, Place};
 pub use keys::{
     Action, Check, Deferral, Exclusion, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls,
 };
+pub use schema::Schema;
 
 /// The name of a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -1,7 +1,7 @@
 //! Reads and changes the tables of MySQL and MariaDB.
 //!
 //! The model is in doudou-model. `diff` needs no server, except for `diff::live`. `database` lists
-//! the released interface.
+//! the operations on a session.
 
 #[cfg(feature = "mysql")]
 mod apply;

@@ -43,12 +43,12 @@ pub enum Error {
     #[error("the server refuses {}", list(.0, refusal))]
     Definitions(Vec<Refusal>),
     /// Changes would lose data without permission, or are blocked by existing rows.
-    #[error("refused, nothing was changed: {}", list(.0, refused))]
+    #[error("refused, nothing was changed: {}", list(.0, RefusedChange::to_string))]
     Refused(Vec<RefusedChange>),
     /// The plan has become riskier since it was confirmed.
     #[error(
         "the database has changed since the plan was confirmed, nothing was run; plan again: {}",
-        list(.0, refused)
+        list(.0, RefusedChange::to_string)
     )]
     Graver(Vec<RefusedChange>),
     /// Another run holds the lock.
@@ -72,6 +72,10 @@ pub enum Error {
     /// for the present one.
     #[error("the saved plan is outdated; make a new one (- saved, + now):\n  {}", .0.join("\n  "))]
     Outdated(Vec<String>),
+    /// The sync has changed the database, but can't make these further changes. The next sync
+    /// continues from there.
+    #[error("the sync has begun, but is not done: {}", .0.join("; "))]
+    Unfinished(Vec<String>),
 }
 
 #[cfg(feature = "connect")]
@@ -107,21 +111,6 @@ fn refusal(refusal: &Refusal) -> String {
     format!("`{}`: {}", refusal.table, refusal.message)
 }
 
-fn refused(refused: &RefusedChange) -> String {
-    let change = &refused.change;
-    let mut text = format!("`{}`: {}: {}", refused.table, change.object(), change.reason());
-    if let Some(stake) = &change.at_stake {
-        let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());
-        text += &format!(" ({rows} {stake})");
-    }
-    let advice = match change.allow {
-        Some(Allow::Drop) => "unless drops are allowed",
-        Some(Allow::DataLoss) => "unless data loss is allowed",
-        None => change.advice(),
-    };
-    format!("{text}, {advice}")
-}
-
 /// A refused change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
@@ -130,6 +119,24 @@ pub struct RefusedChange {
     pub table: String,
     /// The change, with the affected rows and the permission that it needs.
     pub change: Change,
+}
+
+impl fmt::Display for RefusedChange {
+    /// Writes the change, its rows, and the way to let it run.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { table, change } = self;
+        write!(f, "`{table}`: {}: {}", change.object(), change.reason())?;
+        if let Some(stake) = &change.at_stake {
+            let rows = stake.rows.map_or("uncounted".to_owned(), |rows| rows.to_string());
+            write!(f, " ({rows} {stake})")?;
+        }
+        let advice = match change.allow {
+            Some(Allow::Drop) => "unless drops are allowed",
+            Some(Allow::DataLoss) => "unless data loss is allowed",
+            None => change.advice(),
+        };
+        write!(f, ", {advice}")
+    }
 }
 
 /// A definition that the server rejects.

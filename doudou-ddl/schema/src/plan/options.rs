@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::declared::Column;
+use crate::declared::{Column, Schema};
 use crate::naming::TableKey;
 
 /// Options for comparing schemas.
@@ -93,9 +93,7 @@ impl Options {
                 && key.columns.iter().all(|(name, is_used)| uses(name) == *is_used)
         })
     }
-}
 
-impl Options {
     /// Adds the fields of the structs, for which MySQL's model has no place.
     #[cfg(feature = "connect")]
     pub(crate) fn with_fields(&self, tables: &[crate::declared::Table]) -> Self {
@@ -118,9 +116,15 @@ impl Options {
         options
     }
 
-    /// Adds to [`ignored_tables`](Self::ignored_tables).
-    pub(crate) fn ignoring(&self, tables: &[String]) -> Self {
-        Self { ignored_tables: [&self.ignored_tables, tables].concat(), ..self.clone() }
+    /// Adds what the structs and their package say: the tables to leave alone, and the fields that
+    /// can't read a zero.
+    #[doc(hidden)]
+    pub fn add_declarations(&mut self, schema: &Schema) {
+        self.ignored_tables.extend(schema.ignored_tables.iter().cloned());
+        self.ignored_tables.extend(schema.views.iter().map(|view| view.name.clone()));
+        self.ignored_tables.extend(schema.external_tables.iter().cloned());
+        self.shares_database = !schema.external_tables.is_empty();
+        self.reads_zero.clone_from(&schema.reads_zero);
     }
 
     /// Returns the field of a column, if it may read less than the column holds.

@@ -83,7 +83,7 @@ pub(crate) use facts::former::choose_former_names;
 pub(crate) use facts::local_times::is_local_instant;
 pub use model::difference::{Difference, Refusal, Verdict};
 pub use model::finding::{Finding, Level};
-pub use model::version::{DEVELOPMENT, Version, fingerprint};
+pub use model::version::{COMMAND_VERSION, DEVELOPMENT, Version, fingerprint};
 pub use planning::compare::{Comparison, compare, compare_with};
 pub use planning::forecast::Forecast;
 pub use planning::saved::{SavedPlan, Snapshot};
@@ -131,7 +131,8 @@ pub enum Role {
     Unrecorded,
     /// A program in development, whose tables follow the checked-out branch.
     Development,
-    /// `doudou ddl sync`. An operator runs it deliberately, so every difference counts as intended.
+    /// `doudou ddl sync`, or the library. An operator runs it deliberately, so every difference counts
+    /// as intended.
     Command,
 }
 

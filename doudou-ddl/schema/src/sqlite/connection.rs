@@ -20,7 +20,7 @@ use crate::naming::Naming;
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Cost, Effect, Error, Holder, Kept, Options, Plan, Progress, Report,
-    Statement, TableLock, Waits, Work, admit,
+    Statement, TableLock, Waits, Work,
 };
 
 /// The default wait for other connections.
@@ -58,9 +58,8 @@ impl fmt::Debug for Connection {
 impl From<super::Error> for Error {
     fn from(error: super::Error) -> Self {
         match error {
-            super::Error::Open(message) => Self::Options(message),
             super::Error::Conflict(conflict) => Self::Conflicts(vec![conflict]),
-            other => failure(other),
+            super::Error::Database(error) => failure(error),
         }
     }
 }
@@ -86,8 +85,12 @@ impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
         let busy_timeout = waits.run.max(waits.table).unwrap_or(DEFAULT_BUSY_TIMEOUT);
-        let handle = Handle::Own(open(url, busy_timeout).await?);
-        Ok(Self { handle, renamed: BTreeMap::new(), basis: Box::default() })
+        Ok(Self::own(open(url, busy_timeout).await?))
+    }
+
+    /// Takes over an open connection.
+    pub(crate) fn own(connection: SqliteConnection) -> Self {
+        Self { handle: Handle::Own(connection), renamed: BTreeMap::new(), basis: Box::default() }
     }
 
     /// Uses the connection of `lender`.
@@ -161,7 +164,7 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let desired = model(tables)?;
-        let (plan, basis) = apply::typed_plan(self.driver()?, &desired, options).await?;
+        let (plan, basis) = apply::plan_with_basis(self.driver()?, &desired, options).await?;
         *self.basis = basis;
 
         // Until the plan runs, counts and scripts find a renamed table under its former name.
@@ -224,10 +227,7 @@ impl Connection {
                 "SQLite has no `ALGORITHM` and no `LOCK`: omit `--algorithm` and `--lock`";
             return Err(Error::Unsupported(message.to_owned()));
         }
-        let admit = |plan: &Plan| admit(plan, options, apply);
-        let (_, report) =
-            apply::execute(self.driver()?, &model(tables)?, options, admit, progress).await??;
-        Ok(report)
+        apply::apply(self.driver()?, &model(tables)?, options, apply, progress).await
     }
 
     pub(crate) async fn describe(
@@ -284,10 +284,8 @@ impl Connection {
 /// `truncate` or `persist`.
 ///
 /// # Errors
-/// [`Error::Open`](super::Error::Open) if the URL is invalid, if the file is missing, unreadable or no database, or if
-/// other connections prevent a change of the journal mode.
-pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, super::Error> {
-    doudou_connect::sqlite::open(url, wait)
-        .await
-        .map_err(|error| super::Error::Open(error.to_string()))
+/// [`Error::Options`] if the URL is invalid, if the file is missing, unreadable or no database, or
+/// if other connections prevent a change of the journal mode.
+pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> {
+    doudou_connect::sqlite::open(url, wait).await.map_err(|error| Error::Options(error.to_string()))
 }

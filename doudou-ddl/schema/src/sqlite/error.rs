@@ -1,24 +1,13 @@
 //! Errors of planning and applying.
 
 use crate::plan::Conflict;
-use crate::plan::Plan;
 
 /// The reason why a SQLite database was not planned or changed. It is unchanged after any error.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
-    /// The URL is invalid, or the file cannot be opened.
-    #[error("{0}")]
-    Open(String),
     /// SQLite cannot hold a declared table, or the rows violate its definition.
     #[error(transparent)]
     Conflict(#[from] Conflict),
-    /// The plan has a change that is not allowed; see [`Change::is_refused`](crate::plan::Change).
-    #[error("the plan would lose data or conflicts with existing rows")]
-    Refused(Plan),
-    /// The plan differs from the confirmed one.
-    #[error("the database changed after the plan was confirmed; run the command again")]
-    Outdated,
     /// SQLite failed to read the schema, or to begin or commit the transaction.
     #[error("{0}")]
     Database(#[from] sqlx::Error),

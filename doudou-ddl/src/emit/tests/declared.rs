@@ -262,7 +262,7 @@ fn plain(mut tables: Vec<Table>) -> Vec<Table> {
 }
 
 fn assert_declares(domain: &Path, tables: &[Table], seed: u64) {
-    let found = plain(read(domain).declared);
+    let found = plain(read(domain).schema.tables);
     let wanted = plain(tables.to_vec());
     assert_eq!(found.len(), wanted.len(), "seed {seed}");
     for (found, wanted) in found.iter().zip(&wanted) {
@@ -289,7 +289,7 @@ fn generated_and_edited_structs_declare_their_tables() {
         let domain = &scratch.domain();
         let first = tables(random);
         update(domain, &first[..first.len() - random.below(3)], false);
-        assert_eq!(update(domain, &read(domain).declared, false), []);
+        assert_eq!(update(domain, &read(domain).schema.tables, false), []);
         for (tables, overwrite) in [(first, false), (tables(random), false), (tables(random), true)]
         {
             update(domain, &tables, overwrite);
@@ -382,11 +382,11 @@ fn a_new_struct_with_the_tenant_column_is_marked() {
     let others = "#[derive(Table)] pub struct B { #[dd(pk)] pub id: i64, #[dd(unique)] pub code: i64, pub org: i64 }
         #[derive(Table)] #[dd(view)] pub struct C { pub org: Option<i64> }";
     std::fs::write(folder.join("mod.rs"), [known, others].concat()).unwrap();
-    let stored = [read().declared, read().views].concat();
+    let stored = [read().schema.tables, read().schema.views].concat();
     std::fs::write(folder.join("mod.rs"), known).unwrap();
     write(&update_declared(&folder, "", &read(), &stored, None).unwrap()).unwrap();
-    let Parsed { declared, views, diagnostics, .. } = read();
+    let Parsed { schema, diagnostics, .. } = read();
     std::fs::remove_dir_all(&folder).unwrap();
     assert_eq!(diagnostics.iter().count(), 0, "{diagnostics:?}");
-    assert_eq!(declared.iter().chain(&views).filter_map(Table::tenant).count(), 3);
+    assert_eq!(schema.tables.iter().chain(&schema.views).filter_map(Table::tenant).count(), 3);
 }

@@ -8,7 +8,7 @@ use super::servers;
 use super::{Scratch, files, left, run, unformatted};
 use crate::emit::update;
 use crate::model::{Schema, Server};
-use crate::sql::read_table;
+use doudou_schema::mysql::sql::read_table;
 
 fn cases() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/emit")
@@ -83,7 +83,7 @@ fn a_second_edit_changes_nothing_and_no_plan_is_left() {
         assert!(again.iter().all(|edit| edit.before.as_ref() == Some(&edit.after)), "{name}");
         // A struct without a table would add `CREATE TABLE` to the plan.
         let parsed = crate::parse(&scratch.domain(), "t_").unwrap();
-        for table in parsed.schema.tables {
+        for table in parsed.schema.tables.iter().map(doudou_schema::mysql::lower::lenient) {
             if actual.table(&table.name).is_none() {
                 actual.tables.push(table);
             }

@@ -14,10 +14,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{update, write};
-use crate::Options;
 use crate::model::{Schema, Server};
 use crate::parse::parse;
-use doudou_schema::mysql::diff::diff;
+use crate::{Options, diff};
 
 /// Returns the number of seeds of a property test. `DOUDOU_ROUNDS` multiplies it.
 fn rounds(sample: u64) -> u64 {
@@ -120,7 +119,7 @@ fn a_latin1_table_charset_is_always_emitted() {
 
     let create = "CREATE TABLE `t` (`a` varchar(60000)) ENGINE=InnoDB DEFAULT CHARSET=latin1 \
                   COLLATE=latin1_swedish_ci";
-    let tables = vec![crate::sql::read_table(create).unwrap()];
+    let tables = vec![doudou_schema::mysql::sql::read_table(create).unwrap()];
     let schema = Schema { tables, views: Vec::new() };
     let declared = |charset: &str, collation: &str| {
         let server = in_database(mariadb1011(), charset, collation);

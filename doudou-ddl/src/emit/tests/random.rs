@@ -8,7 +8,7 @@ use crate::model::{
     Action, Check, Column, ColumnType, DefaultValue, ForeignKey, Generated, Index, IndexKind,
     IntegerKind, Schema, Server, Size, Table,
 };
-use crate::sql::{create_table, read_table};
+use doudou_schema::mysql::sql::{create_table, read_table};
 
 /// A seeded random number generator (splitmix64).
 pub(super) struct Random(pub(super) u64);

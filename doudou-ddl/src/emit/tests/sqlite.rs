@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use doudou_schema::Kind;
 use doudou_schema::mysql::lower;
+use doudou_schema::plan::ApplyOptions;
+use doudou_schema::{Kind, sqlite};
 
 use super::random::{Random, schema};
 use super::{Scratch, rounds, servers};
+use crate::Options;
 use crate::emit::{update_declared, write};
 use crate::model::Mapping;
 use crate::parse::{Parsed, declare};
-use crate::{Options, sqlite};
 
 #[tokio::test]
 async fn generated_and_edited_structs_have_an_empty_plan() {
@@ -23,15 +24,17 @@ async fn generated_and_edited_structs_have_an_empty_plan() {
         for _ in 0..2 {
             let tables = schema(random, &servers::mysql9());
             let connection = &mut sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap();
-            sqlite::apply(connection, &tables, &options, &[], None).await.unwrap();
+            sqlite::apply(connection, &tables, &options, &ApplyOptions::default(), &mut ())
+                .await
+                .unwrap();
             let described =
-                sqlite::describe_declared(connection, &parsed.declared, "t_", Mapping::Narrow);
+                sqlite::describe_declared(connection, &parsed.schema.tables, "t_", Mapping::Narrow);
             let described = described.await.unwrap().tables;
             write(&update_declared(&scratch.domain(), "t_", &parsed, &described, None).unwrap())
                 .unwrap();
             parsed = declare(&scratch.domain(), "t_", Kind::Sqlite).unwrap();
             assert!(!parsed.diagnostics.has_errors(), "seed {seed}: {}", parsed.diagnostics);
-            let mut declared = lower::schema(&parsed.declared).unwrap();
+            let mut declared = lower::schema(&parsed.schema.tables).unwrap();
             declared.tables.retain(|table| tables.table(&table.name).is_some());
             assert_eq!(declared.tables.len(), tables.tables.len());
             let mut options = options.clone();
@@ -56,8 +59,7 @@ async fn the_indexes_of_another_tool_are_not_duplicated() {
     write(&update_declared(&scratch.domain(), "t_", &Parsed::default(), &described, None).unwrap())
         .unwrap();
     let parsed = declare(&scratch.domain(), "t_", Kind::Sqlite).unwrap();
-    let declared = lower::schema(&parsed.declared).unwrap();
-    sqlite::apply(connection, &declared, &Options::default(), &[], None).await.unwrap();
+    crate::sqlite::apply(connection, &parsed.schema, &Options::default(), &[], None).await.unwrap();
     let names = sqlx::query_scalar("SELECT name FROM pragma_index_list('t_a') ORDER BY name");
     let names: Vec<String> = names.fetch_all(connection).await.unwrap();
     assert_eq!(names, ["partial", "t_a.bare", "t_a.c", "t_a.newest", "t_a.quoted", "t_a.texts"]);

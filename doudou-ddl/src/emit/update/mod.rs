@@ -134,7 +134,7 @@ pub fn update_for_rows(
         files.map(|File { name, text }| new_file(domain.join(name), text)).collect()
     } else {
         let mut structs = BTreeMap::new();
-        for table in parsed.declared.iter().chain(&parsed.views) {
+        for table in parsed.schema.tables.iter().chain(&parsed.schema.views) {
             let name = table.full_name();
             if let Some(site) = parsed.sites.get(&name.to_string()) {
                 structs.insert(name, (table, site));
@@ -150,7 +150,7 @@ pub fn update_for_rows(
 /// Marks the tenant column of each table that has no struct yet. The database doesn't show
 /// `tenant`, so the column is recognised by the tenants of the existing structs.
 fn mark_tenants<'a>(tables: &'a [Table], parsed: &Parsed) -> Cow<'a, [Table]> {
-    let known = tenants::tenant_columns(parsed.declared.iter().chain(&parsed.views));
+    let known = tenants::tenant_columns(parsed.schema.tables.iter().chain(&parsed.schema.views));
     if known.is_empty() {
         return Cow::Borrowed(tables);
     }
@@ -158,7 +158,7 @@ fn mark_tenants<'a>(tables: &'a [Table], parsed: &Parsed) -> Cow<'a, [Table]> {
     let mut marked = tables.to_vec();
     for table in &mut marked {
         if !parsed.sites.contains_key(&table.full_name().to_string()) {
-            tenants::mark(table, &known, &parsed.declared);
+            tenants::mark(table, &known, &parsed.schema.tables);
         }
     }
     Cow::Owned(marked)

@@ -136,7 +136,8 @@ pub(super) async fn start_declared(project: &Project, name: &str) {
     let tables =
         doudou_ddl::parse::declare(&project.root().join("src/domain"), PREFIX, Kind::MySql)
             .unwrap()
-            .declared;
+            .schema
+            .tables;
     let version = Version::new("shop", name, Kind::MySql, &tables, Duration::from_hours(24));
     let mut options = Options::default();
     options.keep_undeclared = true;

@@ -26,7 +26,7 @@ fn declared(folder: &std::path::Path) -> Vec<Table> {
     let found: Vec<_> =
         parsed.diagnostics.iter().map(|diagnostic| parsed.diagnostics.render(diagnostic)).collect();
     assert!(!parsed.diagnostics.has_errors(), "{}", found.join("\n"));
-    parsed.declared
+    parsed.schema.tables
 }
 
 async fn connect(url: &str) -> Connection {

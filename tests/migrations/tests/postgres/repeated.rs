@@ -9,7 +9,8 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
-use doudou_ddl::{Schema, Server};
+use doudou_ddl::Server;
+use doudou_ddl::model::Schema;
 use doudou_schema::Kind;
 use doudou_schema::declared::{IndexKind, Table, Type};
 use doudou_schema::mysql::describe::{Structs, describe};
@@ -294,8 +295,8 @@ fn hash(labels: &[String]) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(labels)
 }
 
-async fn open(database: &mysql_server::Database) -> doudou_ddl::database::Connection {
-    doudou_ddl::database::Connection::open(&database.url.parse().unwrap()).await.unwrap()
+async fn open(database: &mysql_server::Database) -> doudou_schema::mysql::database::Connection {
+    doudou_schema::mysql::database::Connection::open(&database.url.parse().unwrap()).await.unwrap()
 }
 
 fn soak() -> Option<u64> {
@@ -320,7 +321,7 @@ async fn the_cases_keep_their_properties() {
         database.run(&case.text("before.sql", source)).await.unwrap();
         let state = State::read(&database).await;
         let before = declared(&state.schema, open(&database).await.server());
-        let result = bench.trial(&before, &state, &parsed.declared, &case.options).await;
+        let result = bench.trial(&before, &state, &parsed.schema.tables, &case.options).await;
         bench.note(&case.name, result);
     }
     bench.conclude();
@@ -340,7 +341,7 @@ async fn random_pairs_keep_their_properties() {
         let mut random = Random::new(seed);
         let before = random::schema(&mut random, &server);
         let after = random::changed(&mut random, &before, &server);
-        doudou_ddl::database::apply(
+        doudou_schema::mysql::database::apply(
             &mut source,
             &before,
             &options,

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use doudou_ddl::Server;
-use doudou_ddl::database::Connection;
-use doudou_ddl::sql::identifier;
+use doudou_schema::mysql::database::Connection;
+use doudou_schema::mysql::sql::identifier;
 use doudou_test_support::mysql_server::{Database, TestServer};
 use sqlx::mysql::{MySqlConnection, MySqlRow};
 use sqlx::{AssertSqlSafe, Row as _};

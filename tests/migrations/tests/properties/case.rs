@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use doudou_ddl::{Schema, Server, sql};
+use doudou_ddl::Server;
+use doudou_ddl::model::Schema;
+use doudou_schema::mysql::sql;
 
 use super::Pair;
 use super::bench::Bench;
@@ -18,7 +20,7 @@ pub(super) fn folder() -> PathBuf {
 pub(super) fn write_domain(folder: &Path, schema: &Schema, server: &Server) {
     let _ = std::fs::remove_dir_all(folder);
     std::fs::create_dir_all(folder).unwrap();
-    for file in doudou_ddl::emit("", schema, server) {
+    for file in doudou_ddl::emit::emit("", schema, server) {
         std::fs::write(folder.join(file.name), file.text).unwrap();
     }
 }

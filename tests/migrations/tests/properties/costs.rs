@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use doudou_ddl::Statement;
-use doudou_ddl::database::{ConnectOptions, Connection, Failed, Progress};
+use doudou_schema::mysql::database::{ConnectOptions, Connection, Failed, Progress};
 use doudou_schema::plan::Work;
 use doudou_test_support::mysql_server::on_a_thread;
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};

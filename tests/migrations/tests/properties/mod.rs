@@ -17,7 +17,8 @@ mod values;
 use std::collections::BTreeMap;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use doudou_ddl::{Schema, Server};
+use doudou_ddl::Server;
+use doudou_ddl::model::Schema;
 use doudou_test_support::mysql_server::{TestServer, servers};
 
 use crate::random::{self, Random};

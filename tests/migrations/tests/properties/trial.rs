@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use doudou_ddl::database::{ApplyOptions, Connection, Error, Report, apply, ask, inspect, plan};
 use doudou_ddl::model::{Schema, Table};
-use doudou_ddl::normalise::canonical;
 use doudou_ddl::{Allow, Change, Options, Risk, Server};
+use doudou_schema::mysql::database::{
+    ApplyOptions, Connection, Error, Report, apply, ask, inspect, plan,
+};
+use doudou_schema::mysql::lower;
+use doudou_schema::mysql::normalise::canonical;
 
 use super::Pair;
 use super::bench::Bench;
@@ -193,7 +196,8 @@ fn back_from_structs(schema: &Schema, server: &Server) -> Result<(), String> {
     if parsed.diagnostics.has_errors() {
         return Err(format!("structs: {}", parsed.diagnostics));
     }
-    same(&parsed.schema.tables, &schema.tables, server).map_err(|error| format!("structs: {error}"))
+    let tables: Vec<_> = parsed.schema.tables.iter().map(lower::lenient).collect();
+    same(&tables, &schema.tables, server).map_err(|error| format!("structs: {error}"))
 }
 
 /// Puts the names of tables in lower case if the server does.

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use doudou_ddl::Schema;
+use doudou_ddl::model::Schema;
 use doudou_ddl::model::{Column, ColumnType, Table};
-use doudou_ddl::sql::identifier;
+use doudou_schema::mysql::sql::identifier;
 
 use super::bench::Sandbox;
 

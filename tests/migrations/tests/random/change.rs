@@ -4,7 +4,7 @@ use doudou_ddl::Server;
 use doudou_ddl::model::{
     Column, ColumnType, IndexKey, IndexKind, IntegerKind, Schema, Table, same_name,
 };
-use doudou_ddl::sql::identifier;
+use doudou_schema::mysql::sql::identifier;
 
 use super::{Random, columns, keys, names, repair, tables};
 

@@ -3,7 +3,7 @@
 
 use doudou_ddl::Server;
 use doudou_ddl::model::{Column, ColumnType, IntegerKind};
-use doudou_ddl::sql::identifier;
+use doudou_schema::mysql::sql::identifier;
 
 const BIGINT: ColumnType =
     ColumnType::Integer { kind: IntegerKind::Big, width: None, unsigned: false, zerofill: false };

@@ -2,7 +2,7 @@
 
 use doudou_ddl::Server;
 use doudou_ddl::model::{Column, ColumnType, ForeignKey, Schema, Table};
-use doudou_ddl::sql::{identifier, string};
+use doudou_schema::mysql::sql::{identifier, string};
 
 use super::Random;
 use super::columns::{GEOMETRIES, is_unicode};

@@ -12,7 +12,7 @@ use doudou_schema::{Connection, Kind};
 /// Returns the tables of version 2 with these names.
 fn declared(kind: Kind, names: &[String]) -> Vec<Table> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/after.rs");
-    let mut tables = doudou_ddl::parse::declare(path.as_ref(), "", kind).unwrap().declared;
+    let mut tables = doudou_ddl::parse::declare(path.as_ref(), "", kind).unwrap().schema.tables;
     tables.retain(|table| table.name == "owner" || names.contains(&table.name));
     tables
 }

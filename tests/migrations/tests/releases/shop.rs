@@ -82,7 +82,7 @@ impl Shop {
         std::fs::write(&path, structs).unwrap();
         let parsed = doudou_ddl::parse::declare(&path, "", self.kind).unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{:?}", parsed.diagnostics);
-        let mut tables = parsed.declared;
+        let mut tables = parsed.schema.tables;
         if self.kind == Kind::MySql && all_ignore_case() {
             tables.iter_mut().for_each(capitalise);
         }

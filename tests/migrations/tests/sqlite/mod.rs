@@ -5,10 +5,12 @@
 
 mod rows;
 
-use doudou_ddl::database::{Connection, inspect};
+use doudou_ddl::Options;
+use doudou_ddl::model::Schema;
 use doudou_ddl::model::{ColumnType, IntegerKind};
-use doudou_ddl::sqlite::{self, Error};
-use doudou_ddl::{Options, Schema};
+use doudou_schema::mysql::database::{Connection, inspect};
+use doudou_schema::plan::{ApplyOptions, Error, RefusedChange};
+use doudou_schema::sqlite;
 use doudou_test_support::mysql_server::Database;
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
 
@@ -134,7 +136,8 @@ async fn run(
         (sqlite::definitions(connection, "").await.unwrap(), rows::of_sqlite(connection).await)
     };
     let original = dump(connection).await;
-    let ended = match sqlite::apply(connection, desired, &case.options, &case.allowed, None).await {
+    let apply = ApplyOptions { allow: case.allowed.clone(), ..ApplyOptions::default() };
+    let ended = match sqlite::apply(connection, desired, &case.options, &apply, &mut ()).await {
         Ok(_) => {
             let again = sqlite::plan(connection, desired, &case.options).await;
             if !again.as_ref().is_ok_and(doudou_ddl::Plan::is_empty) {
@@ -143,27 +146,32 @@ async fn run(
             execute(connection, text("then.sql")).await?;
             return Ok(Ended::Arrived(rows::of_sqlite(connection).await));
         }
-        Err(Error::Refused(plan)) => {
+        Err(Error::Refused(changes)) => {
             let mut refused = String::new();
-            for statement in &plan.statements {
-                for change in
-                    statement.changes.iter().filter(|change| change.is_refused(&case.allowed))
-                {
-                    crate::sync::refusal(&mut refused, &statement.table, change);
-                }
+            for RefusedChange { table, change } in &changes {
+                crate::sync::refusal(&mut refused, table, change);
             }
             Ended::Refused(refused)
         }
-        Err(error) => Ended::Failed(error.to_string()),
+        Err(error) => Ended::Failed(cause(&error)),
     };
     if dump(connection).await == original { Ok(ended) } else { Err("something changed".into()) }
+}
+
+/// Formats an error without the heading of a conflict.
+fn cause(error: &Error) -> String {
+    match error {
+        Error::Conflicts(conflicts) => conflicts.iter().map(ToString::to_string).collect(),
+        _ => error.to_string(),
+    }
 }
 
 /// Creates the tables, rows and views. Triggers are in the server's own language, and are left out.
 async fn copy(connection: &mut SqliteConnection, state: &State, sql: &str) -> Result<(), String> {
     let schema = as_written(state.schema.clone(), sql);
-    let created = sqlite::apply(connection, &schema, &Options::default(), &[], None).await;
-    created.map_err(|error| error.to_string())?;
+    let (options, apply) = (Options::default(), ApplyOptions::default());
+    let created = sqlite::apply(connection, &schema, &options, &apply, &mut ()).await;
+    created.map_err(|error| cause(&error))?;
     let mut script = "BEGIN; PRAGMA defer_foreign_keys = ON;".to_owned();
     for (name, rows) in rows::stored(&state.rows, &schema) {
         let table = schema.table(&name).unwrap();

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use doudou_ddl::Schema;
 use doudou_ddl::model::ColumnType;
+use doudou_ddl::model::Schema;
 use doudou_test_support::mysql_server::Database;
 use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 

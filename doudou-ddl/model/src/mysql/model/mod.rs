@@ -24,7 +24,7 @@ pub use crate::declared::{Action, IndexKey, IndexKind};
 pub struct Schema {
     /// The tables. Names are unique.
     pub tables: Vec<Table>,
-    /// The names of views, which no table may use. Empty for a schema parsed from structs.
+    /// The names of views, which no table may use. Empty for declared tables.
     pub views: Vec<String>,
 }
 

@@ -59,7 +59,7 @@ pub async fn apply(
 ///
 /// # Errors
 /// As [`apply()`], except for the lock.
-pub async fn apply_without_lock(
+pub(super) async fn apply_without_lock(
     connection: &mut Connection,
     desired: &Schema,
     options: &Options,

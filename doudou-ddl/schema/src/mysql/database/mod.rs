@@ -1,19 +1,16 @@
-//! Reads and changes MySQL and MariaDB databases.
+//! Inspects, plans and applies in MySQL's model, on one session.
 //!
-//! [`inspect()`] reads the database of a [`Connection`], [`plan()`] compares it with the structs,
-//! and [`apply()`] executes the plan. Queries are batched over the text protocol to keep the number
-//! of round trips low.
-//!
-#![doc = include_str!("rules.md")]
+//! These functions know nothing of protection, running versions or the checks of a sync. Programs
+//! reach them through [`Release`](crate::release::Release).
 
-pub use doudou_connect::mysql::session::STRICT;
 pub use doudou_connect::mysql::{ConnectOptions, Tls};
 
+pub use super::apply::apply;
+pub(super) use super::apply::apply_without_lock;
 pub use super::apply::lock::lock_status;
-pub use super::apply::{apply, apply_without_lock};
 pub use super::diff::live::trial::ask;
 pub use super::diff::live::{Planned, plan};
-pub use super::inspect::reverse::{describe_declared, inspect_for_structs, server_spelling};
+pub(super) use super::inspect::reverse::describe_declared;
 pub use super::inspect::{Inspected, inspect};
 pub use super::session::Connection;
 pub use crate::plan::{

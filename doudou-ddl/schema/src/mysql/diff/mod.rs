@@ -60,7 +60,6 @@ pub fn diff(
     server: &Server,
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
-    let options = &options.ignoring(&desired.views);
     let completed = complete(desired, actual, server, Changing::Tables);
     diff_completed(&completed.tables, &[], actual, server, options)
 }

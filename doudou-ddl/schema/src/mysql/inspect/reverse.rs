@@ -16,8 +16,7 @@ use crate::mysql::{lower, naming, sql};
 use crate::plan::{Error, Kept};
 
 /// Describes the tables that have a struct or whose names begin with `prefix`.
-#[doc(hidden)]
-pub async fn describe_declared(
+pub(crate) async fn describe_declared(
     connection: &mut Connection,
     declared: &[declared::Table],
     prefix: &str,
@@ -61,7 +60,7 @@ pub async fn describe_declared(
 ///
 /// # Errors
 /// As [`inspect`](super::inspect()).
-pub async fn inspect_for_structs(
+async fn inspect_for_structs(
     connection: &mut Connection,
     declared: &Schema,
     prefix: &str,
@@ -110,20 +109,8 @@ pub async fn inspect_for_structs(
     Ok(Inspected { schema, inexpressible })
 }
 
-/// Returns the declared tables that exist in `actual`, in the server's spelling, for
-/// `update_understood`.
-///
-/// # Errors
-/// Fails if the connection is lost.
-pub async fn server_spelling(
-    connection: &mut Connection,
-    declared: &Schema,
-    actual: &Schema,
-) -> Result<Vec<Table>, Error> {
-    respell_existing(connection, declared, actual, |_| true).await
-}
-
-/// Like [`server_spelling`], for the tables that `is_wanted` accepts. Each costs three statements.
+/// Returns the declared tables that exist in `actual` and that `is_wanted` accepts, in the server's
+/// spelling. Each costs three statements.
 async fn respell_existing(
     connection: &mut Connection,
     declared: &Schema,

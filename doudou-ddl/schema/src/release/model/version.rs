@@ -12,6 +12,9 @@ use crate::naming::{Case, Naming};
 /// The suffix of the name of a version that runs in development.
 pub const DEVELOPMENT: &str = " in development";
 
+/// The name under which the records know the structs of the command and of the library.
+pub const COMMAND_VERSION: &str = "doudou-ddl sync";
+
 /// The version name of the placeholder for a program that used a table before versions were
 /// recorded.
 pub(crate) const UNRECORDED: &str = "unrecorded";

@@ -17,7 +17,8 @@ use super::inspect::definition::Definition;
 use crate::mysql::model::Schema;
 use crate::plan::wording::example;
 use crate::plan::{
-    Allow, AtStake, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused,
+    self, Allow, ApplyOptions, AtStake, Done, Edit, Options, Plan, Progress, Report, Risk, Sign,
+    Statement, admit,
 };
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
@@ -65,68 +66,15 @@ pub(super) async fn foreign_tables(
 /// # Errors
 /// [`Error::Conflict`] if SQLite cannot hold a declared table, or if a change would break a view, a
 /// trigger or a full-text index; [`Error::Database`].
-///
-/// # Unmanaged rules
-///
-/// A replaced primary key stays as `UNIQUE`, and a declared default replaces the old one. A
-/// unmanaged rule that can't stay is named, and needs `--allow-drop`:
-///
-/// - `NOT NULL` on an `Option` field, or `AUTOINCREMENT` without `auto`
-/// - a generated column that the struct lacks or doesn't generate
-/// - `ON CONFLICT` or `COLLATE` of a primary key, `WITHOUT ROWID` with `auto`, or a collation that
-///   differs from the declared one
-/// - a foreign key that is deferred or has other actions than the field's `references`; omit
-///   `references` to keep it
-/// - a rule or index that loses a column, and a check or index expression that reads a column whose
-///   stored form changes
-///
-/// # Changes that would break other objects
-///
-/// No flag allows these. Uses are found by name, so the sync refuses in doubt. A change is refused
-/// because of:
-///
-/// - A view, trigger or unmanaged full-text index, if it uses a dropped column, table or index,
-///   or relies on the order or number of columns: an `INSERT` without a column list, or `SELECT *`
-///   in a trigger or a compound view.
-/// - A view or trigger, if it compares, computes with or writes a column whose stored form changes.
-/// - A trigger, if it inserts without a newly required column.
-/// - A full-text index with external content, if a column or table that it reads is renamed, or its
-///   values are cut.
-/// - A virtual table, if an existing column becomes the integer key, which changes the rowids.
-/// - A foreign key of another table, if it would lose its table, its column or that column's
-///   uniqueness.
-/// - An unmanaged default, if it lacks the form of the new type, as `'f'` does for a `bool`;
-///   declare `#[dd(default = …)]`.
-///
-/// `--prune` leaves the tables named `<virtual table>_…` if the program lacks the virtual table's
-/// module.
-///
-/// # Conversions
-///
-/// When the type of a column changes, its existing values decide:
-///
-/// - Converted: `t`, `f`, `true` and `false` to `bool`; text that is wholly a number; UUID text to
-///   `binary(16)`; a float to text; an `f32` to another number, with the digits that it shows.
-/// - Cut with `--allow-data-loss`: longer text or bytes, finer times, and spellings such as `007`.
-/// - Rounded with `--allow-data-loss`: fractions; an `f64` below `1e-80` or above `1e100` from or
-///   to text.
-/// - Refused: other text to a number, `bool` or `binary(16)`; an enum to an integer; numbers out of
-///   range; a number, date or JSON to a shorter text.
-/// - Refused: numbers or UUID text to a blob; a blob to text.
-/// - Refused: times with an offset other than UTC; Unix or Julian numbers to times; from or to a
-///   time of day.
-///
-/// Text is not reformatted for a text column, so UUIDs without hyphens need the default
-/// `binary(16)`, not `char(36)`.
 pub async fn plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
 ) -> Result<Plan, Error> {
-    Ok(typed_plan(connection, desired, options).await?.0)
+    Ok(plan_with_basis(connection, desired, options).await?.0)
 }
 
-pub(super) async fn typed_plan(
+pub(super) async fn plan_with_basis(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
@@ -141,40 +89,31 @@ pub(super) async fn typed_plan(
     Ok((plan, basis))
 }
 
-/// Brings the database to the declared state and returns the applied plan.
+/// Plans under the write lock, and runs the plan if the [policy](admit) admits it.
 ///
-/// The plan is made under the write lock. If `confirmed` is given, the plan must equal it. If the
-/// future is dropped, the changes are rolled back, but foreign keys stay off on this connection.
+/// After an interruption all statements are rolled back, and count as not tried. If the future is
+/// dropped, they are rolled back too, but foreign keys stay off on this connection.
 ///
 /// # Errors
-/// As [`plan`], and [`Error::Refused`] or [`Error::Outdated`]. Nothing is changed.
+/// As [`plan()`], or the plan is refused, or SQLite rejects a statement. Nothing is changed.
 pub async fn apply(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
-    allow: &[Allow],
-    confirmed: Option<&Plan>,
-) -> Result<Plan, Error> {
-    let admit = |plan: &Plan| {
-        if !refused(plan, allow).is_empty() {
-            return Err(Error::Refused(plan.clone()));
-        }
-        let is_outdated = !plan.is_empty() && confirmed.is_some_and(|confirmed| confirmed != plan);
-        if is_outdated { Err(Error::Outdated) } else { Ok(()) }
-    };
-    let (plan, _) = execute(connection, desired, options, admit, &mut ()).await??;
-    Ok(plan)
+    apply: &ApplyOptions,
+    progress: &mut dyn Progress,
+) -> Result<Report, plan::Error> {
+    execute(connection, desired, options, apply, progress).await?
 }
 
-/// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
-/// After an interruption all statements are rolled back, and count as not tried.
-pub(super) async fn execute<E>(
+/// Does the work of [`apply()`]. The inner error is the policy's refusal.
+async fn execute(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
-    admit: impl FnOnce(&Plan) -> Result<(), E>,
+    apply: &ApplyOptions,
     progress: &mut dyn Progress,
-) -> Result<Result<(Plan, Report), E>, Error> {
+) -> Result<Result<Report, plan::Error>, Error> {
     // With foreign keys on, dropping the old copy of a table would run `ON DELETE` actions.
     connection.execute("PRAGMA foreign_keys = OFF").await?;
 
@@ -183,7 +122,7 @@ pub(super) async fn execute<E>(
         let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
         let (plan, renames) =
             rename_and_plan(&mut transaction, desired, options, &mut Vec::new()).await?;
-        if let Err(refusal) = admit(&plan) {
+        if let Err(refusal) = admit(&plan, options, apply) {
             return Ok(Err(refusal));
         }
 
@@ -195,7 +134,7 @@ pub(super) async fn execute<E>(
             transaction.commit().await?;
         }
         progress.committed(&plan.statements[..report.done.len()]);
-        Ok(Ok((plan, report)))
+        Ok(Ok(report))
     }
     .await;
 

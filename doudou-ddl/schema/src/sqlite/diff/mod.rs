@@ -80,13 +80,7 @@ pub(super) fn diff(
     };
     let mut dropped = BTreeSet::new();
     let mut conflicts = Vec::new();
-    let pruned = paired.tables.prune(
-        is_managed,
-        &NAMING,
-        &options.ignoring(&desired.views),
-        &mut plan.kept,
-        &mut conflicts,
-    );
+    let pruned = paired.tables.prune(is_managed, &NAMING, options, &mut plan.kept, &mut conflicts);
     for at in pruned {
         let key = &paired.keys[at];
         dropped.insert(key);

@@ -248,7 +248,7 @@ impl Structs {
         std::fs::write(&path, self.source(kind)).unwrap();
         let parsed = doudou_ddl::parse::declare(&path, "", kind).unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-        parsed.declared
+        parsed.schema.tables
     }
 }
 

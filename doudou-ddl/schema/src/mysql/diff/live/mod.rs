@@ -71,7 +71,6 @@ pub async fn plan(
     let desired = &*keep_implicit(connection, desired, &inspected.schema);
     let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
-    let options = &options.ignoring(&desired.views);
     let compare = |respelled: &[Table]| {
         diff_completed(&completed.tables, respelled, &inspected.schema, &server, options)
             .map_err(Error::Conflicts)

@@ -44,7 +44,7 @@ fn tables(kind: Kind, fields: &str) -> Vec<Table> {
     std::fs::write(&file, source).unwrap();
     let parsed = declare(&file, "", kind).unwrap();
     assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-    parsed.declared
+    parsed.schema.tables
 }
 
 #[track_caller]

@@ -100,8 +100,8 @@ async fn an_older_version_writes_the_digits_that_a_newer_one_gave_a_column() {
     let db = Db::connect("sqlite::memory:").await.unwrap();
     let mut schema = dao::TABLES.schema("");
     let table = schema.tables.iter_mut().find(|table| table.name == "sale").unwrap();
-    table.columns[1].ty = "datetime(6)".parse().unwrap();
-    table.columns[2].ty = "decimal(18,4)".parse().unwrap();
+    table.columns[1].sql_type = Some("datetime(6)".to_owned());
+    table.columns[2].sql_type = Some("decimal(18,4)".to_owned());
     let mut link = db.sqlite_pool().unwrap().acquire().await.unwrap();
     doudou_ddl::sqlite::apply(&mut link, &schema, &doudou_ddl::Options::default(), &[], None)
         .await

@@ -1,6 +1,7 @@
 //! Settings, `sync`, test databases, metrics and logs.
 
 use doudou_db::{Db, Error};
+use doudou_schema::mysql::lower;
 use doudou_test_support::mysql_server;
 use doudou_test_support::orm::options;
 use doudou_test_support::{fails, needs};
@@ -12,7 +13,9 @@ use crate::{all_urls, named, names, start, urls};
 #[test]
 fn the_generated_definitions_equal_the_parsed_ones() {
     let parsed = doudou_ddl::parse("../fixtures/tables/src/domain.rs".as_ref(), "biz_").unwrap();
-    assert_eq!(dao::TABLES.schema("biz_"), parsed.schema);
+    let [generated, parsed] = [dao::TABLES.schema("biz_"), parsed.schema]
+        .map(|schema| lower::schema(&schema.tables).unwrap());
+    assert_eq!(generated, parsed);
 }
 
 #[test]

@@ -34,7 +34,7 @@ async fn views_have_relations_tenants_and_cursors() {
     })
     .await;
     let schema = TABLES.schema("");
-    assert_eq!(schema.views, ["total", "spine"]);
+    assert!(schema.views.iter().map(|view| &view.name).eq(["total", "spine"]));
     assert_eq!(
         schema.table("book").unwrap().indexes.len(),
         1,

@@ -193,9 +193,9 @@ fn read(package: &Path, kind: Kind) -> Result<Domains> {
         if parsed.diagnostics.has_errors() {
             return Err(failure!("the structs in `{}` have errors", domain.display()));
         }
-        all.numbered_enums.extend(parsed.numbered_enums());
-        all.tables.append(&mut parsed.declared);
-        all.tables.append(&mut parsed.views);
+        all.numbered_enums.extend(parsed.schema.numbered_enums());
+        all.tables.append(&mut parsed.schema.tables);
+        all.tables.append(&mut parsed.schema.views);
         all.types.push(StoredTypes::read(&path).map_err(|error| failure!("{error}"))?);
     }
     Ok(all)

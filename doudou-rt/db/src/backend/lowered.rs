@@ -11,10 +11,9 @@ pub(super) const SYNTAX: sea_query::MysqlQueryBuilder = sea_query::MysqlQueryBui
 
 impl Tables {
     /// Returns the table definitions, for use with `doudou_ddl` as a library.
-    pub fn schema(self, prefix: &str) -> model::Schema {
+    pub fn schema(self, prefix: &str) -> declared::Schema {
         let (tables, views) = self.declared(prefix);
-        let views = views.into_iter().map(|view| view.name).collect();
-        model::Schema { tables: tables.iter().map(lower::lenient).collect(), views }
+        declared::Schema { tables, views, ..declared::Schema::default() }
     }
 }
 

@@ -13,8 +13,11 @@ use std::time::{Duration, Instant};
 
 use doudou_bench_rig::table::{goal, median, table};
 use doudou_bench_rig::{Error, tables};
-use doudou_ddl::database::{ApplyOptions, Connection, apply, plan};
-use doudou_ddl::{Options, Plan, Schema, diff, parse};
+use doudou_ddl::model::Schema;
+use doudou_ddl::{Options, Plan, parse};
+use doudou_schema::mysql::database::{ApplyOptions, Connection, apply, plan};
+use doudou_schema::mysql::diff::diff;
+use doudou_schema::mysql::lower;
 use doudou_test_support::mysql_server::{Database, servers};
 use sqlx::{ConnectOptions as _, Connection as _};
 
@@ -79,7 +82,7 @@ fn schema(folder: &Path) -> Result<Schema, Error> {
     if parsed.diagnostics.has_errors() {
         return Err(parsed.diagnostics.to_string().into());
     }
-    Ok(parsed.schema)
+    lower::schema(&parsed.schema.tables).map_err(|conflicts| format!("{conflicts:?}").into())
 }
 
 /// Returns the time of [`parse_and_compare`] in milliseconds.

@@ -8,7 +8,10 @@ mod values;
 
 use std::time::Duration;
 
-use doudou_ddl::{Allow, Options, sqlite};
+use doudou_ddl::{Allow, Options};
+use doudou_schema::mysql::lower;
+use doudou_schema::plan::{ApplyOptions, Error, RefusedChange};
+use doudou_schema::sqlite;
 use sqlx::{AssertSqlSafe, SqliteConnection};
 
 /// An SQLite database in memory.
@@ -75,11 +78,11 @@ impl Database {
 
         let connection = &mut self.connection;
         let options = &self.options;
-        let schema = &parsed.schema;
+        let schema = &lower::schema(&parsed.schema.tables).unwrap();
         let before = sqlite::definitions(&mut *connection, "").await.unwrap();
-        let planned = sqlite::plan(&mut *connection, schema, options).await.ok();
-        let applied =
-            sqlite::apply(&mut *connection, schema, options, allow, planned.as_ref()).await;
+        let confirmed = sqlite::plan(&mut *connection, schema, options).await.ok();
+        let apply = ApplyOptions { allow: allow.to_vec(), confirmed, ..ApplyOptions::default() };
+        let applied = sqlite::apply(&mut *connection, schema, options, &apply, &mut ()).await;
 
         let Err(error) = applied else {
             let remaining = sqlite::plan(&mut *connection, schema, options).await.unwrap();
@@ -89,12 +92,13 @@ impl Database {
 
         assert_eq!(sqlite::definitions(&mut *connection, "").await.unwrap(), before);
         let reasons: String = match error {
-            sqlite::Error::Refused(plan) => plan
-                .changes()
-                .filter(|change| change.is_refused(allow))
-                .map(|change| format!("{}: {}\n", change.object(), change.reason()))
+            Error::Refused(changes) => changes
+                .iter()
+                .map(|RefusedChange { change, .. }| {
+                    format!("{}: {}\n", change.object(), change.reason())
+                })
                 .collect(),
-            sqlite::Error::Conflict(conflict) => conflict.to_string(),
+            Error::Conflicts(conflicts) => conflicts.iter().map(ToString::to_string).collect(),
             error => panic!("{structs}: {error}"),
         };
         Err(reasons)

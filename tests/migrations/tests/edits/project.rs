@@ -150,7 +150,7 @@ impl Project {
     }
 
     pub(super) fn declared(&self) -> Vec<Table> {
-        doudou_ddl::parse::declare(&self.domain(), PREFIX, Kind::Postgres).unwrap().declared
+        doudou_ddl::parse::declare(&self.domain(), PREFIX, Kind::Postgres).unwrap().schema.tables
     }
 
     fn has_capital_prefix(&self) -> bool {

@@ -209,7 +209,7 @@ fn a_tenant_is_refused_while_its_collation_would_wait() {
         let source =
             format!("#[derive(Table)] struct Theme {{ #[dd(pk{attributes})] site: String }}");
         std::fs::write(&path, source).unwrap();
-        doudou_ddl::parse::declare(&path, "", doudou_schema::Kind::MySql).unwrap().declared
+        doudou_ddl::parse::declare(&path, "", doudou_schema::Kind::MySql).unwrap().schema.tables
     };
     let exact = r#", collation = "utf8mb4_bin""#;
     let is_refused = |old: &str| {

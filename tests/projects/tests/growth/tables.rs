@@ -3,9 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use doudou_ddl::emit::{update, update_understood, write};
-use doudou_ddl::model::{Charsets, Flavor};
-use doudou_ddl::{Options, Schema, Server, diff, sqlite};
+use doudou_ddl::emit::{update, write};
+use doudou_ddl::model::{Charsets, Flavor, Schema};
+use doudou_ddl::{Options, Server};
+use doudou_schema::mysql::diff::diff;
+use doudou_schema::mysql::lower;
+use doudou_schema::plan::ApplyOptions;
+use doudou_schema::sqlite;
 use doudou_test_support::growth::expand;
 
 use super::profile::assert_linear;
@@ -66,7 +70,7 @@ fn declare(file: &Path, template: &str, size: usize) -> (PathBuf, Schema) {
     std::fs::write(file, expand(&template, 100..100 + size)).unwrap();
     let parsed = doudou_ddl::parse(file, "").unwrap();
     assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-    (file.to_owned(), parsed.schema)
+    (file.to_owned(), lower::schema(&parsed.schema.tables).unwrap())
 }
 
 /// A server that ignores the case of table names, which takes additional steps.
@@ -94,7 +98,9 @@ async fn plan_for_sqlite(before: &Schema, after: &Schema) {
     let mut connection = sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap();
     // For each rename, SQLite itself rewrites the whole schema.
     if after.tables.iter().all(|table| table.renamed_from.is_none()) {
-        sqlite::apply(&mut connection, before, &pruning(), &[], None).await.unwrap();
+        sqlite::apply(&mut connection, before, &pruning(), &ApplyOptions::default(), &mut ())
+            .await
+            .unwrap();
         let (described, _) = sqlite::describe(&mut connection).await.unwrap();
         assert_eq!(described.tables.len(), before.tables.len());
     }
@@ -107,7 +113,7 @@ fn edit_structs(file: &Path, before: &Schema, after: &Schema) {
     let folder = file.with_file_name("folder");
     write(&update(&folder, "", before, &server, false).unwrap()).unwrap();
     for (domain, overwrite) in [(file, false), (&folder, true)] {
-        let edits = update_understood(domain, "", &before.tables, after, &server, overwrite);
+        let edits = update(domain, "", after, &server, overwrite);
         assert!(!edits.unwrap().is_empty());
     }
 }

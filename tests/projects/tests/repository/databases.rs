@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use super::source::{Sources, code, crates, paths};
 
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
-/// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
-/// released functions, which take MySQL's model. `new/server` and `production` choose a container.
+/// declares the folders and re-exports public paths. `library` and `emit` do the same for their
+/// functions, and `parse` checks by MySQL's rules. `new/server` and `production` choose a container.
 const SELECTORS: [(&str, &[&str]); 8] = [
     ("doudou", &["new/database/source", "new/server", "production/compose", "production/database"]),
     ("doudou-connect", &["", "flags", "target", "variables"]),
@@ -28,6 +28,7 @@ const SELECTORS: [(&str, &[&str]); 8] = [
             "connection/query",
             "connection/server",
             "connection/zone",
+            "library",
             "storage",
         ],
     ),

@@ -152,7 +152,6 @@ impl Naming {
     }
 
     /// Whether the server takes `a` and `A` for one table.
-    #[cfg(feature = "connect")]
     pub(crate) fn ignores_case(&self) -> bool {
         self.case != Case::Sensitive
     }
@@ -186,7 +185,6 @@ impl Naming {
 }
 
 /// Splits `name` or `namespace.name`, for writing SQL.
-#[cfg(feature = "connect")]
 pub(crate) fn parse_name(text: &str) -> TableName {
     match text.split_once('.') {
         Some((namespace, name)) => {

@@ -68,7 +68,6 @@ impl Tables {
     }
 
     /// Pairs structs with described tables, by their keys.
-    #[cfg(feature = "connect")]
     pub(crate) fn pair_declared(
         naming: &Naming,
         declared: &[crate::declared::Table],

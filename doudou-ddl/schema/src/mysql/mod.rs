@@ -5,7 +5,6 @@
 
 #[cfg(feature = "mysql")]
 mod apply;
-#[cfg(feature = "connect")]
 pub(crate) mod capacity;
 #[cfg(feature = "mysql")]
 mod connection;
@@ -14,7 +13,7 @@ pub mod database;
 pub mod describe;
 #[cfg(feature = "mysql")]
 mod dialect;
-#[cfg(feature = "mysql-diff")]
+#[cfg(feature = "mysql")]
 pub mod diff;
 #[cfg(feature = "mysql")]
 mod inspect;
@@ -30,7 +29,7 @@ pub use connection::Connection;
 pub use doudou_model::mysql::{limits, lower, model, normalise, sql};
 
 /// Returns a server's rules for the names of tables.
-#[cfg(feature = "mysql-diff")]
+#[cfg(feature = "mysql")]
 fn naming(server: &model::Server) -> crate::naming::Naming {
     use crate::naming::{Case, Naming};
 

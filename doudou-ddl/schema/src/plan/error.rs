@@ -78,7 +78,6 @@ pub enum Error {
     Unfinished(Vec<String>),
 }
 
-#[cfg(feature = "connect")]
 impl From<doudou_connect::Error> for Error {
     fn from(error: doudou_connect::Error) -> Self {
         use doudou_connect::Error as Cause;

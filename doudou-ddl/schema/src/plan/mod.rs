@@ -1,6 +1,5 @@
 //! Plans for any database: ordered statements, their risks, and the policy for refusing them.
 
-#[cfg(feature = "connect")]
 pub(crate) mod blocking;
 mod change;
 mod clauses;
@@ -15,7 +14,6 @@ pub(crate) mod wording;
 mod wrapper;
 
 pub use crate::declared::{Conflict, Kept};
-#[cfg(feature = "connect")]
 pub use blocking::Blocking;
 pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
@@ -23,7 +21,6 @@ pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::Options;
 pub use policy::{admit, count_drops, refused};
-#[cfg(feature = "connect")]
 pub(crate) use run::AdvisoryLock;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) use run::cancel_on;

@@ -95,7 +95,6 @@ impl Options {
     }
 
     /// Adds the fields of the structs, for which MySQL's model has no place.
-    #[cfg(feature = "connect")]
     pub(crate) fn with_fields(&self, tables: &[crate::declared::Table]) -> Self {
         use crate::declared::Type::{Address, Int, Json, List, Time, Uuid};
         let mut options = self.clone();

@@ -126,7 +126,6 @@ impl Change {
 
     /// Returns the count beyond which a script must not lose values. A drop is reviewed with all
     /// its rows, unless it had none.
-    #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
     pub(crate) fn limited_loss(&self) -> Option<&AtStake> {
         let stake = self.at_stake.as_ref()?;
         let is_limited = match self.allow? {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::{Allow, Error, Plan, Statement};
 
 /// Whether a run takes the lock that serialises runs.
-#[cfg(feature = "connect")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AdvisoryLock {
     /// Takes the lock, and releases it at the end.

@@ -201,14 +201,12 @@ pub(crate) const ARROW: &str = "\u{1f}";
 
 /// Returns [`AtStake::example`] for the second column of its query. Of a long value, it
 /// shows the start and the end.
-#[cfg(feature = "connect")]
 pub(crate) fn example(values: &str) -> String {
     let shown: Vec<_> = values.splitn(2, ARROW).map(abbreviated).collect();
     shown.join(" → ")
 }
 
 /// Returns a value in quotes. A long one loses its middle, and is followed by its length.
-#[cfg(feature = "connect")]
 fn abbreviated(value: &str) -> String {
     const END_LENGTH: usize = 20;
     let letters: Vec<_> = value.chars().collect();

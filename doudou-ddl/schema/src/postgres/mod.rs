@@ -6,7 +6,6 @@
 
 #[cfg(feature = "postgres")]
 mod apply;
-#[cfg(feature = "connect")]
 pub(crate) mod capacity;
 #[cfg(feature = "postgres")]
 pub mod citus;

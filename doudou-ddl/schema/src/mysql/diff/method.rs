@@ -16,7 +16,6 @@ pub(crate) enum Method {
     /// The table is rebuilt while writes continue.
     Rebuild,
     /// The rows are read while writes wait. Only a trial finds this.
-    #[cfg(feature = "mysql")]
     BlockingScan,
     /// The table is copied while writes wait.
     Copy,

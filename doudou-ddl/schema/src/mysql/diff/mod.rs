@@ -13,7 +13,6 @@ mod drops;
 mod key_moves;
 mod keys;
 mod labels;
-#[cfg(feature = "mysql")]
 pub(crate) mod live;
 mod method;
 mod options;
@@ -35,7 +34,6 @@ use std::collections::{BTreeSet, HashMap};
 
 pub use complete::{Changing, complete};
 pub(crate) use spellings::Spellings;
-#[cfg(feature = "mysql")]
 pub(crate) use {
     conversion::{differ, rounded},
     method::Method,

@@ -38,7 +38,9 @@ fn a_service_links_its_drivers_and_no_generator() {
         let found =
             optional.into_iter().filter(|name| linked.iter().any(|package| package.0 == *name));
         assert_eq!(found.collect::<Vec<_>>(), expected, "{features}");
-        let has_planner = linked.iter().any(|(_, features)| features.contains("mysql-diff"));
+        let has_planner = linked
+            .iter()
+            .any(|(name, features)| name == "doudou-schema" && features.contains("mysql"));
         assert_eq!(has_planner, expected.contains(&"sqlx-mysql"), "{features}");
     }
 }

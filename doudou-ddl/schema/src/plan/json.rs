@@ -65,3 +65,42 @@ impl Serialize for AtStake {
         entry.serialize(serializer)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{Edit, Object, Plan};
+
+    #[test]
+    fn the_json_of_a_plan_stays_the_same() {
+        let stake = AtStake {
+            rows: Some(2),
+            example: Some("\"ab\"".to_owned()),
+            ..AtStake::new("SELECT 2".to_owned(), "rows that change")
+        };
+        let change = Change {
+            risk: Risk::LosesData,
+            allow: Some(Allow::DataLoss),
+            at_stake: Some(stake),
+            invented: Some("0".to_owned()),
+            hint: "; a hint".to_owned(),
+            ..Change::new(Object::Column("a"), Edit::Add("int".to_owned()))
+        };
+        let statement = Statement {
+            table: "t".to_owned(),
+            sql: "ALTER".to_owned(),
+            changes: vec![change],
+            estimate: Some(Estimate { rows: 2, bytes: 9 }),
+            ..Statement::default()
+        };
+        let plan = Plan { statements: vec![statement], kept: Vec::new() };
+        let expected = concat!(
+            r#"{"statements":[{"table":"t","sql":"ALTER","changes":[{"sign":"add","#,
+            r#""object":"column `a`","reason":"int; existing rows get 0; a hint","#,
+            r#""risk":"loses_data","allow":"data_loss","at_stake":{"query":"SELECT 2","#,
+            r#""what":"rows that change, such as \"ab\"","rows":2}}],"alter":false,"#,
+            r#""instant":false,"estimate":{"rows":2,"bytes":9}}],"kept":[]}"#,
+        );
+        assert_eq!(serde_json::to_string(&plan).unwrap(), expected);
+    }
+}

@@ -13,6 +13,7 @@ mod engine;
 mod examples;
 mod guesses;
 mod key_names;
+mod library;
 mod messages;
 mod moves;
 mod narrow;

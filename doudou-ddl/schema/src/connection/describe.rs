@@ -1,4 +1,4 @@
-//! Reads the existing tables as declarations, as a script or in the released model.
+//! Reads the existing tables as declarations, as a script or in MySQL's model.
 
 use super::{Connection, Mapping};
 use crate::declared::names::is_ours;
@@ -84,7 +84,7 @@ impl Connection {
         each!(self, own => own.definitions(prefix).await)
     }
 
-    /// Returns the tables with the prefix in the released model, and the tables that it omits.
+    /// Returns the tables with the prefix in MySQL's model, and the tables that it omits.
     ///
     /// # Errors
     /// The model can't describe this kind of database, or a query fails.

@@ -115,7 +115,6 @@ pub use stored::StoredTypes;
 pub use types::enum_type_name;
 
 use doudou_model::declared::Schema;
-pub use doudou_model::declared::names::{foreign_key_name, index_name};
 use doudou_model::parallel;
 use doudou_model::{Kind, declared};
 use draft::Draft;

@@ -84,7 +84,7 @@ impl RenameRule {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::parse::{foreign_key_name, index_name};
+    use doudou_model::declared::names::{foreign_key_name, index_name};
 
     #[test]
     fn structs_become_tables() {

@@ -24,7 +24,7 @@ use crate::value::{Bound, Fetched};
 type Holder = Arc<dyn Fn(&Fetched, usize) -> Option<String> + Send + Sync>;
 
 /// The maximum number of accounts in one statement.
-pub(super) const BATCH: usize = 256;
+const BATCH: usize = 256;
 
 /// Puts the namespace of a table, if it has one, before one of its names.
 fn qualified(shape: &Shape, name: &str) -> String {
@@ -61,7 +61,7 @@ impl Accounts {
     }
 
     /// Returns the holders of some rows, one for each row and `Sessions`.
-    pub(super) fn holders(&self, shape: &Shape, found: &Fetched) -> Vec<String> {
+    fn holders(&self, shape: &Shape, found: &Fetched) -> Vec<String> {
         let functions: Vec<Holder> = self.read(|all| {
             let own = all.iter().filter(|registration| registration.is_for(shape));
             own.map(|registration| Arc::clone(&registration.holder)).collect()
@@ -215,7 +215,7 @@ impl Db {
 impl Session<'_> {
     /// Returns the statement `start FROM doudou_logins WHERE holder IN (…)`. `holders` must not be
     /// empty, and `fetch` says that the rows are needed.
-    pub(super) fn of_holders(&self, start: &str, holders: &[String], fetch: bool) -> Script {
+    fn of_holders(&self, start: &str, holders: &[String], fetch: bool) -> Script {
         let table = self.builder.own_table(LOGINS);
         let more_marks = ", ?".repeat(holders.len() - 1);
         let text = format!("{start} FROM {table} WHERE holder IN (?{more_marks})");

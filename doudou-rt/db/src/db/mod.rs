@@ -13,7 +13,6 @@ mod insert;
 mod inserted_key;
 mod jobs;
 mod joined;
-mod key_marks;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod lane;
 mod lent;

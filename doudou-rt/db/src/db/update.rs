@@ -8,7 +8,6 @@ use sea_query::BinOper;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
-use super::key_marks::changes_marks;
 use super::operation::Operation;
 use super::row_source::RowSource;
 use super::session::Session;
@@ -343,15 +342,7 @@ impl Session<'_> {
             }
         }
 
-        let mut follow_up = None;
-        if self.shared.accounts.has(rows.shape) && changes_marks(rows.shape, changes) {
-            follow_up = Some(Box::pin(self.removal_of_marks(rows)).await?);
-        }
-        let done = self.write(statement, returning, slice::from_ref(changes), Some(rows)).await?;
-        if let Some(work) = follow_up {
-            self.checkout.connection()?.follow_up(work).await;
-        }
-        Ok(done)
+        self.write(statement, returning, slice::from_ref(changes), Some(rows)).await
     }
 
     /// Fails if a new row would get a computed value that its field cannot read.

@@ -8,7 +8,6 @@ use std::time::Duration;
 use doudou_context::overload::{Ticket, harmless};
 use doudou_context::recording::{self, Kind};
 use doudou_context::{Current, boxed};
-use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -46,8 +45,6 @@ pub(crate) struct Connection {
     pub(crate) is_read_only: bool,
     /// The functions to call if the open transaction commits.
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
-    /// The statements to run if the open transaction commits.
-    follow_ups: Vec<FollowUp>,
 }
 
 /// A physical connection, and its place in the pool.
@@ -55,9 +52,6 @@ struct Held {
     physical: Box<dyn PhysicalConnection>,
     place: Place,
 }
-
-/// Statements that must not be a part of the transaction which they follow.
-pub(crate) type FollowUp = Box<dyn for<'a> FnOnce(&'a mut Connection) -> BoxFuture<'a, ()> + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -144,7 +138,6 @@ impl Connection {
             has_tracked_write: false,
             is_read_only: false,
             after_commit: Vec::new(),
-            follow_ups: Vec::new(),
         }
     }
 
@@ -391,8 +384,8 @@ impl Connection {
         self.control(Step::WriteLatest(is_on), self.depth).await
     }
 
-    /// Runs a step. On success, the transaction depth is `depth`. A commit then also runs the work
-    /// that was waiting for it, and any other end of the transaction drops that.
+    /// Runs a step. On success, the transaction depth is `depth`. A commit then also calls the
+    /// functions of [`Self::after_commit`], and any other end of the transaction drops them.
     async fn control(&mut self, step: Step, depth: usize) -> Result<()> {
         let span = match step {
             Step::Begin(_) => recording::begin(Kind::Transaction, "BEGIN"),
@@ -438,12 +431,8 @@ impl Connection {
             for call in self.after_commit.drain(..) {
                 call();
             }
-            for work in std::mem::take(&mut self.follow_ups) {
-                work(self).await;
-            }
         } else {
             self.after_commit.clear();
-            self.follow_ups.clear();
         }
         Ok(())
     }
@@ -451,11 +440,6 @@ impl Connection {
     /// Calls a function when the open transaction has committed, or at once if none is open.
     pub(crate) fn after_commit(&mut self, call: Box<dyn FnOnce() + Send>) {
         if self.depth == 0 { call() } else { self.after_commit.push(call) }
-    }
-
-    /// Like [`Self::after_commit`], for statements. The commit returns when they have run.
-    pub(crate) async fn follow_up(&mut self, work: FollowUp) {
-        if self.depth == 0 { work(self).await } else { self.follow_ups.push(work) }
     }
 
     /// Begins a transaction or a savepoint.

@@ -17,7 +17,7 @@ pub(crate) mod replicas;
 pub(crate) mod role;
 mod running;
 
-pub(crate) use connection::{Connection, FollowUp};
+pub(crate) use connection::Connection;
 pub(crate) use physical::{
     Access, Attempt, BatchedRead, Batching, Cancel, ConnectionSource, Damage, Event, Failure,
     Outcome, PhysicalConnection, Script, Search, Step, StoredCode,

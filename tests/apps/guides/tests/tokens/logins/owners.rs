@@ -9,6 +9,7 @@ use doudou_rt::logins::Sessions;
 use doudou_rt::{Error, KeyPlace, Route, Scheme, codec, http::Request};
 use doudou_test_support::numbers::Numbers;
 use doudou_test_support::{mysql_server, postgres_server};
+use serde_json::json;
 
 use super::{databases, new_account, status};
 use crate::tokens::hooks::statuses;
@@ -105,41 +106,23 @@ async fn details(db: &Db) -> Vec<serde_json::Value> {
     all.iter().map(|text| serde_json::from_str(text).unwrap()).collect()
 }
 
-/// Gives all keys the form in which 0.1.11 stores them, with digests that match no row.
-async fn mark_keys(db: &Db) {
-    let tag = details(db).await[0]["table"].clone();
-    let detail = format!(
-        r#"{{"name":"a","scopes":[],"table":{tag},"marks":{{"":"other","name":"other"}}}}"#
-    );
-    let sql = "UPDATE doudou_logins SET detail = ? WHERE kind = 'api-key'";
-    db.execute(sql, (detail,)).await.unwrap();
-}
-
+/// 0.1.11 stored digests of an account's unique values as `marks`, and 0.1.13 renamed that member to
+/// `digests` when those values changed.
 #[tokio::test]
-async fn a_change_of_an_account_leaves_no_marks_for_which_an_older_instance_refuses_a_key() {
+async fn a_key_with_stored_digests_opens_its_account() {
     for db in databases().await {
         let sessions = of_accounts(&db);
-        let id = new_account(&db, "ada", "").await;
+        let id = new_account(&db, "ada", "salted").await;
         let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
-        let has_marks = async || details(&db).await[0].get("marks").is_some();
-        assert!(!has_marks().await);
-        let rename = async |db: Db, old: &str, new: &str| {
-            db.update_where(account::NAME.eq(old), account::NAME.set(new)).await
-        };
-
-        mark_keys(&db).await;
-        rename(db.clone(), "ada", "eve").await.unwrap();
-        assert!(!has_marks().await);
-        mark_keys(&db).await;
-        db.transaction(|db| rename(db, "eve", "ida")).await.unwrap();
-        assert!(!has_marks().await);
-        mark_keys(&db).await;
-        db.patch(id, account::NAME.set("uma")).await.unwrap();
-        assert!(!has_marks().await);
-        assert_eq!(opens(&sessions, &ANY, &key).await, 200);
-        mark_keys(&db).await;
-        assert_eq!(opens(&sessions, &ANY, &key).await, 200);
-        assert!(!has_marks().await);
+        let created = details(&db).await.remove(0);
+        for member in ["marks", "digests"] {
+            // Under an unknown tag, only the digest of the password proves the key's table.
+            let digests = json!({"": created["marks"][""], "name": "other"});
+            let stored = json!({"name": "a", "scopes": [], "table": "earlier", member: digests});
+            let sql = "UPDATE doudou_logins SET detail = ? WHERE kind = 'api-key'";
+            db.execute(sql, (stored.to_string(),)).await.unwrap();
+            assert_eq!(opens(&sessions, &ANY, &key).await, 200, "{member}");
+        }
     }
 }
 

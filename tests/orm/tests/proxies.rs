@@ -28,10 +28,9 @@ async fn warnings(url: &str, variables: &[(&str, &str)]) -> String {
     log.lines().filter(|line| line.contains("proxy") || line.starts_with('-')).collect()
 }
 
-/// Asserts that a habit is the only finding, and that it stops only a set-up that is new.
+/// Asserts that a habit is the only finding, and that it is refused unless the settings allow it.
 async fn assert_found(database: &Database, reader: &str, habits: Habits, cause: &str) {
-    let strict = Habits { needs_literals: true, ..habits.clone() };
-    let proxy = SqlProxy::with_reader(database, reader, strict).await;
+    let proxy = SqlProxy::with_reader(database, reader, habits.clone()).await;
     let Err(Error::Config(refusal)) = connect(&proxy.url, &[]).await else {
         panic!("{habits:?} is not refused");
     };
@@ -39,10 +38,6 @@ async fn assert_found(database: &Database, reader: &str, habits: Habits, cause: 
     // A read on another server is in another session too.
     assert_eq!(refusal.matches("\n- ").count(), 1 + usize::from(habits.splits_reads), "{refusal}");
     assert!(warnings(&proxy.url, &[ALLOWED]).await.contains(cause), "{habits:?}");
-
-    // Earlier versions could log in here.
-    let proxy = SqlProxy::with_reader(database, reader, habits).await;
-    assert!(warnings(&proxy.url, &[]).await.contains(cause), "{cause}");
 }
 
 #[tokio::test]
@@ -170,17 +165,17 @@ async fn a_service_migrates_through_its_direct_url() {
         let database = server.database("direct").await;
         let habits = Habits { pools_sessions: true, ..Habits::default() };
         let proxy = SqlProxy::start(&database, habits).await;
-        let error = start(&proxy.url, &[]).await.unwrap_err().to_string();
+        let error = start(&proxy.url, &[ALLOWED]).await.unwrap_err().to_string();
         assert!(error.contains("set DB_DIRECT_URL"), "{error}");
 
         let other = server.database("other").await;
-        let error = start(&proxy.url, &[("DB_DIRECT_URL", &other.url)]).await.unwrap_err();
+        let error = start(&proxy.url, &[ALLOWED, ("DB_DIRECT_URL", &other.url)]).await.unwrap_err();
         assert!(error.to_string().contains("is another database"), "{error}");
         assert_eq!(other.column("SHOW TABLES").await, [""; 0]);
 
-        start(&proxy.url, &[("DB_DIRECT_URL", &database.url)]).await.unwrap();
+        start(&proxy.url, &[ALLOWED, ("DB_DIRECT_URL", &database.url)]).await.unwrap();
         // With nothing to change, a service needs no session of its own.
-        let db = connect(&proxy.url, &[]).await.unwrap();
+        let db = connect(&proxy.url, &[ALLOWED]).await.unwrap();
         db.release(doudou_test_tables::dao::TABLES, "shop", "1").await.unwrap();
         assert!(!proxy.statements().concat().concat().contains("GET_LOCK"));
     }

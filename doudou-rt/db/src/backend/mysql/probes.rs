@@ -20,12 +20,6 @@ const READS: usize = 5;
 
 const TABLE: &str = "doudou_rows_probe";
 
-/// Statements with which doudou 0.1.11 logged in. A service may already run behind a proxy that
-/// accepts them, and must keep starting there.
-const FORMER_LOGIN: &str = "\
-    SET sql_select_limit = CAST(GREATEST(@@sql_select_limit, 9223372036854775807) AS UNSIGNED); \
-    SELECT character_set_name FROM information_schema.character_sets";
-
 /// A behaviour that breaks a guarantee.
 enum Fault {
     IgnoresSettings(Vec<&'static str>),
@@ -75,7 +69,7 @@ impl Fault {
 /// Runs the probes on a session that is configured for `zone`. Returns a warning, if there is one.
 ///
 /// # Errors
-/// A guarantee doesn't hold, and neither `DB_ALLOW_UNSAFE_TOPOLOGY` nor an earlier version allows it.
+/// A guarantee doesn't hold, and `DB_ALLOW_UNSAFE_TOPOLOGY` isn't set.
 pub(super) async fn admit(
     batcher: &mut Batcher,
     zone: &str,
@@ -91,9 +85,6 @@ pub(super) async fn admit(
         list.extend(["\n- ", &fault.describe()]);
     }
     let problem = "the proxy in front of the database breaks a guarantee";
-    if batcher.query(FORMER_LOGIN.to_owned()).await.error.is_none() {
-        return Ok(Some(format!("{problem}{list}")));
-    }
     match refuse_or_warn(
         options.allow_unsafe_topology,
         problem,

@@ -189,7 +189,7 @@ impl Session<'_> {
             Ok(views) => known.reports.warn_of_views(&self.builder, &views, &known.all()),
             Err(error @ Error::Connection(_)) => return Err(error),
             Err(error) => {
-                doudou_text::log!(target: "doudou_db::db::handwritten", WARN, "cannot look for views of tenant tables: {error}");
+                doudou_text::log!(WARN, "cannot look for views of tenant tables: {error}");
             }
         }
         Ok(())

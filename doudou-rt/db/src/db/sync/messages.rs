@@ -10,8 +10,6 @@ use super::steps::Step;
 use crate::error::{Error, Result};
 use crate::options::Options;
 
-const TARGET: &str = "doudou_db::db::sync_messages";
-
 /// Logs the statements, and the work on triggers, views and rows.
 pub(super) struct Log;
 
@@ -29,11 +27,11 @@ impl Progress for Log {
     }
 
     fn warned(&mut self, text: &str) {
-        doudou_text::log!(target: TARGET, WARN, "{text}");
+        doudou_text::log!(WARN, "{text}");
     }
 
     fn noted(&mut self, text: &str) {
-        doudou_text::log!(target: TARGET, INFO, "{text}");
+        doudou_text::log!(INFO, "{text}");
     }
 }
 
@@ -47,7 +45,7 @@ fn log(statement: &Statement) {
     };
     let Statement { table, changes, .. } = statement;
     let changes: Vec<String> = changes.iter().filter_map(describe).collect();
-    doudou_text::log!(target: TARGET, INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
+    doudou_text::log!(INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
 }
 
 /// Describes a change that has been made. A change of rows is not logged, and gives `None`.
@@ -70,10 +68,10 @@ pub(super) fn log_pending(survey: &Survey) {
     for difference @ Difference { table, verdict, .. } in survey.differences() {
         match verdict {
             Verdict::Waits { .. } => {
-                doudou_text::log!(target: TARGET, INFO, table, "postponed: {difference}");
+                doudou_text::log!(INFO, table, "postponed: {difference}");
             }
             Verdict::Left(_) => {
-                doudou_text::log!(target: TARGET, WARN, table, "left as it is: {difference}");
+                doudou_text::log!(WARN, table, "left as it is: {difference}");
             }
             _ => {}
         }
@@ -212,7 +210,7 @@ pub(super) fn review(
         if pass.survey.differences().iter().any(|difference| difference.is_needed) {
             return Err(Error::Schema(text));
         }
-        doudou_text::log!(target: TARGET, WARN, "{text}");
+        doudou_text::log!(WARN, "{text}");
     }
 
     log_kept(pass, release);
@@ -244,7 +242,7 @@ fn log_kept(pass: &Pass, release: &Release) {
         let key = pass.survey.naming().parse(table);
         let is_pending = pass.survey.differences_in(&key).any(Difference::is_pending);
         if !is_pending && pass.survey.naming().find(release.tables(), &key).is_some() {
-            doudou_text::log!(target: TARGET, WARN, table, "{reason}");
+            doudou_text::log!(WARN, table, "{reason}");
         }
     }
 }

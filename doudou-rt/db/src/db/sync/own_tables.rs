@@ -11,8 +11,6 @@ use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode};
 use crate::table::Tables;
 
-const TARGET: &str = "doudou_db::db::own_tables";
-
 impl Db {
     /// Creates the tables of a feature where a [`release`](Self::release) would, or else requires them.
     #[doc(hidden)]
@@ -51,7 +49,7 @@ pub(super) async fn sync(
             Ok(()) => {}
             // The program may have no jobs, so only the start of a worker requires their tables.
             Err(problem) if feature == Feature::Jobs => {
-                tracing::warn!(target: TARGET, "jobs and idempotency keys are unavailable: {problem}");
+                tracing::warn!("jobs and idempotency keys are unavailable: {problem}");
             }
             Err(error) => return Err(error),
         }
@@ -99,6 +97,6 @@ async fn provide(
     if missing.iter().any(|table| table.is_essential) {
         return Err(error);
     }
-    tracing::warn!(target: TARGET, "jobs with a key can't be stored: {error}");
+    tracing::warn!("jobs with a key can't be stored: {error}");
     Ok(())
 }

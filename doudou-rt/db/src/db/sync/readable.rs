@@ -13,8 +13,6 @@ use crate::sql::tree::{Node, Projection, Right, Rows, Select, Sort, Term};
 use crate::table::{Column, Shape, Tables, Type};
 use crate::value::{Bound, Fetched, FieldKind, UnexpectedNull};
 
-const TARGET: &str = "doudou_db::db::readable";
-
 /// The number of rows in one query.
 const PAGE_SIZE: u64 = 1000;
 
@@ -133,7 +131,7 @@ impl Db {
                     )));
                 }
                 Err(error) => {
-                    doudou_text::log!(target: TARGET, WARN, "reading `{}` may fail: {error}", table.shape.name());
+                    doudou_text::log!(WARN, "reading `{}` may fail: {error}", table.shape.name());
                 }
             }
         }

@@ -13,8 +13,6 @@ use crate::db::handle::{Db, Handle, Shared};
 use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 
-const TARGET: &str = "doudou_db::db::running";
-
 /// The latest sync of each version that this process has started.
 static STARTED: Mutex<Vec<Weak<Started>>> = Mutex::new(Vec::new());
 
@@ -42,7 +40,8 @@ impl Started {
         match db.start(sync.clone(), Vec::new()).await {
             Ok(finished) => sync = finished,
             Err(error) => {
-                doudou_text::log!(target: TARGET, WARN,
+                doudou_text::log!(
+                    WARN,
                     "the postponed changes of the tables are tried again later: {error}"
                 );
                 sync.unfinished.has_failed = true;
@@ -134,7 +133,7 @@ async fn send_heartbeats(
             // The tables may be older too. If the channel is full, a sync is already requested.
             Ok(()) => _ = report_restore.try_send(()),
             Err(error) => {
-                doudou_text::log!(target: TARGET, WARN, "cannot record that this version still runs: {error}");
+                doudou_text::log!(WARN, "cannot record that this version still runs: {error}");
             }
         }
     }

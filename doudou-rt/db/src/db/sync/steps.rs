@@ -14,8 +14,6 @@ use crate::sql::KEEPS_TIMES;
 use crate::sql::tree::Select;
 use crate::table::Keyed;
 
-const TARGET: &str = "doudou_db::db::steps";
-
 /// The number of rows in one transaction.
 const BATCH_SIZE: u32 = 500;
 /// The time between two log lines about the progress.
@@ -106,7 +104,7 @@ impl Step {
                 while db.transaction_with(Transaction::new().retries(10), run_batch).await? {
                     done += u64::from(BATCH_SIZE);
                     if last_log.elapsed() >= PROGRESS_LOG_INTERVAL {
-                        doudou_text::log!(target: TARGET, INFO, "the step `{label}`: {done} rows are done");
+                        doudou_text::log!(INFO, "the step `{label}`: {done} rows are done");
                         last_log = Instant::now();
                     }
                     if !db.0.shared.pool.source.builder().can.locks_rows {
@@ -143,7 +141,7 @@ impl Step {
     /// Runs the step, and records it as done by `service`.
     pub(super) async fn run(self, db: &Db, service: &str) -> Result<()> {
         let Self { name, key, work } = self;
-        doudou_text::log!(target: TARGET, INFO, "running the step `{name}`");
+        doudou_text::log!(INFO, "running the step `{name}`");
 
         let record = Record { key, service: service.to_owned() };
         // The step's updates leave the `on_update` columns as they are.

@@ -9,8 +9,6 @@ use doudou_schema::{Connection, plan};
 use crate::error::{Error, Result};
 use crate::sql::Settings;
 
-const TARGET: &str = "doudou_db::backend::postgres::tenant_role";
-
 const DOING: &str = "preparing DB_TENANT_ROLE";
 
 pub(super) fn settings(role: &str, id: &str) -> Settings {
@@ -46,7 +44,7 @@ pub(super) async fn limit(
             connection.query(DOING, &policies::script(&statements)).await.map_err(|error| {
                 Error::Schema(format!("{error}; the statements are:\n{};", statements.join(";\n")))
             })?;
-            doudou_text::log!(target: TARGET, INFO, "{}", statements.join("; "));
+            doudou_text::log!(INFO, "{}", statements.join("; "));
         }
     }
     if !pending.is_empty() {

@@ -10,6 +10,8 @@ fn main() {
     doudou_ddl::compile("moments");
     doudou_ddl::compile("sites");
     doudou_ddl::compile("uuids");
+    doudou_ddl::compile("wide");
+    doudou_ddl::compile("widened");
     doudou_ddl::compile("zoned");
     doudou_build::compile("office.rs");
 }

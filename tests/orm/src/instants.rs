@@ -8,5 +8,6 @@ pub struct Signup {
     pub id: i64,
     pub birthday: NaiveDate,
     /// A `timestamp` on MySQL, and a `timestamptz` on PostgreSQL.
+    #[dd(type = "timestamp")]
     pub at: DateTime<Utc>,
 }

@@ -11,6 +11,8 @@ pub mod moments;
 pub mod office;
 pub mod sites;
 pub mod uuids;
+pub mod wide;
+pub mod widened;
 pub mod zoned;
 
 doudou_rt::include_tables!(pub mod dao, "after");
@@ -22,4 +24,6 @@ doudou_rt::include_tables!(pub mod moments_dao, "moments");
 doudou_rt::include_tables!(pub mod old_dao, "before");
 doudou_rt::include_tables!(pub mod sites_dao, "sites");
 doudou_rt::include_tables!(pub mod uuids_dao, "uuids");
+doudou_rt::include_tables!(pub mod wide_dao, "wide");
+doudou_rt::include_tables!(pub mod widened_dao, "widened");
 doudou_rt::include_tables!(pub mod zoned_dao, "zoned");

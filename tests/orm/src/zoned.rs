@@ -9,12 +9,13 @@ pub struct Visit {
     #[dd(type = "datetime(6)", unique)]
     pub local: DateTime<Utc>,
     /// A `timestamp` on MySQL, and a `timestamptz` on PostgreSQL.
+    #[dd(type = "timestamp")]
     pub instant: Option<DateTime<Utc>>,
     #[dd(type = "varchar(40)")]
     pub written: Option<DateTime<Utc>>,
     #[dd(type = "datetime", default = "CURRENT_TIMESTAMP")]
     pub created_at: NaiveDateTime,
-    #[dd(default = "CURRENT_TIMESTAMP", on_update = "CURRENT_TIMESTAMP")]
+    #[dd(type = "timestamp", default = "CURRENT_TIMESTAMP", on_update = "CURRENT_TIMESTAMP")]
     pub updated_at: DateTime<Utc>,
     #[dd(type = "datetime", deleted)]
     pub deleted_at: Option<DateTime<Utc>>,

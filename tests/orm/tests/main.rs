@@ -106,6 +106,7 @@ mod unprepared;
 mod upserts;
 mod views;
 mod warnings;
+mod widths;
 mod zones;
 
 use doudou_test_support::orm::{all_urls, urls};

@@ -24,6 +24,18 @@ pub(super) fn columns(table: &declared::Table, has_wrong_clock: bool) -> Vec<Def
     columns.map(|column| definition(column, has_wrong_clock)).collect()
 }
 
+/// Returns the names of the columns whose types differ with `wide-columns = false`, each with that
+/// type. It is `None` if there are none.
+pub(super) fn narrow_types(table: &declared::Table) -> Option<Vec<(&str, ColumnType)>> {
+    let mut types = Vec::new();
+    for column in &table.columns {
+        if let Some(ty) = lower::narrow_type(table, column) {
+            types.push((column.name.as_str(), ty));
+        }
+    }
+    if types.is_empty() { None } else { Some(types) }
+}
+
 fn definition(column: model::Column, has_wrong_clock: bool) -> Definition {
     Definition {
         ty: Type::from(&column.ty),

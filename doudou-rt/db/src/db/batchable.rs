@@ -56,6 +56,10 @@ impl Db {
         if effect != Effect::None || builder.has_raw_query.load(Ordering::Relaxed) {
             return Ok(None);
         }
+        // Only a session checks the widths of a table's columns.
+        if builder.unchecked_table().is_some() {
+            return Ok(None);
+        }
 
         let statement = BatchedRead { text, values, shape: Some(shape), key };
         Ok(self.enter_lane(statement, builder, batching, flow))

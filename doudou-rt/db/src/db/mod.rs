@@ -45,6 +45,7 @@ mod unintended;
 mod update;
 mod upsert;
 mod upsert_many;
+mod widths;
 
 pub use handle::Db;
 pub use lent::Sqlx;

@@ -33,6 +33,9 @@ pub(super) struct Session<'a> {
 impl Session<'_> {
     /// Runs a statement with the settings of the handle. `fetch` says that its rows are needed.
     pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
+        if self.builder.unchecked_table().is_some() {
+            Box::pin(self.check_widths()).await?;
+        }
         if let Some(view) = &self.builder.view {
             let is_raw = self.builder.has_raw_query.load(Ordering::Relaxed);
             if is_raw || !view.settings.is_empty() {

@@ -1,10 +1,10 @@
 //! The state for building statements, and the finished statement.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use doudou_model::declared::TableName;
 use doudou_text::notation;
@@ -56,6 +56,8 @@ pub(crate) struct Builder {
     pub(crate) has_raw_arguments: AtomicBool,
     /// Whether its operation runs on a test's SQLite, in place of the program's server.
     pub(crate) is_stand_in: bool,
+    /// The tables of its statements that may have narrow columns; see [`Self::note_table`].
+    pub(super) unchecked_widths: Mutex<Vec<&'static Shape>>,
 }
 
 /// The part that all builders of a database share.
@@ -66,6 +68,8 @@ pub(crate) struct Common {
     /// By the address of the table's shape.
     layouts: RwLock<BTreeMap<usize, Arc<Layout>>>,
     pub(super) texts: RwLock<Texts>,
+    /// The addresses of the shapes that have passed [`Builder::accept_widths`].
+    pub(super) accepted_widths: RwLock<BTreeSet<usize>>,
 }
 
 impl Deref for Builder {
@@ -108,6 +112,7 @@ impl Builder {
             prefix: prefix.to_owned(),
             layouts: RwLock::default(),
             texts: RwLock::default(),
+            accepted_widths: RwLock::default(),
         }))
     }
 
@@ -119,6 +124,7 @@ impl Builder {
             has_raw_query: false.into(),
             has_raw_arguments: false.into(),
             is_stand_in: false,
+            unchecked_widths: Mutex::default(),
         }
     }
 
@@ -134,6 +140,7 @@ impl Builder {
         self.tenant_tables = tables.has_any().then(|| Arc::clone(tables));
         self.has_raw_query = false.into();
         self.has_raw_arguments = false.into();
+        self.unchecked_widths = Mutex::default();
     }
 
     /// Returns the name of a table in the database.
@@ -166,7 +173,9 @@ impl Builder {
         self.dialect.is_denial(error)
     }
 
-    pub(super) fn table_ref(&self, shape: &Shape) -> TableRef {
+    /// Returns a table as a statement names it, and notes that use.
+    pub(super) fn table_ref(&self, shape: &'static Shape) -> TableRef {
+        self.note_table(shape);
         match self.full_name(shape) {
             TableName { namespace: Some(namespace), name } => (namespace, name).into_table_ref(),
             TableName { name, .. } => name.into_table_ref(),

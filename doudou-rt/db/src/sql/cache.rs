@@ -64,6 +64,11 @@ impl Builder {
         }
 
         let text = build()?;
+        // Only building a text notes its tables, so a cached one would skip their check.
+        if self.unchecked_table().is_some() {
+            return Ok(text);
+        }
+
         let mut cache = self.texts.write().unwrap_or_else(PoisonError::into_inner);
         if cache.bytes > MAX_BYTES {
             *cache = Texts::default();

@@ -13,6 +13,7 @@ use super::builder::Statement;
 use super::coerce::Purpose;
 use super::search::{Found, Lookup, Search};
 use super::tree::{Elements, Pattern};
+use super::widths::NarrowColumns;
 use crate::error::{Error, Result};
 use crate::table::{Column, Definition, Type};
 use crate::value::Bound;
@@ -203,6 +204,12 @@ pub(crate) trait Dialect: Send + Sync {
 
     /// Returns the columns that this database gives a table.
     fn columns(&self, table: &declared::Table) -> Vec<Definition>;
+
+    /// Looks for the narrow columns of the table with this full name. Returns `None` if
+    /// `wide-columns` changes the type of none of its fields.
+    fn narrow_columns(&self, _name: &str, _table: &declared::Table) -> Option<NarrowColumns> {
+        None
+    }
 
     /// Returns the form of a column of the table with this full name.
     fn form(&self, table: &str, column: &Column) -> Form;

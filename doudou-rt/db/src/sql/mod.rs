@@ -29,6 +29,7 @@ mod subquery;
 mod tenant;
 pub(crate) mod tokens;
 pub(crate) mod tree;
+mod widths;
 mod write;
 
 pub(crate) use arithmetic::Scaled;
@@ -43,4 +44,5 @@ pub(crate) use dialect::{
 pub(crate) use formula::{Computation, Formula, Input};
 pub(crate) use search::{Found, Lookup, Search, Template};
 pub(crate) use tenant::{Reach, Settings, TenantTables, Use, View};
+pub(crate) use widths::NarrowColumns;
 pub(crate) use write::{InsertMode, KEEPS_TIMES};

@@ -161,6 +161,7 @@ impl Builder {
 
         let writer = if names.is_empty() {
             // The row gets all defaults, for which the databases differ in syntax.
+            self.note_table(shape);
             let TableName { namespace, name } = self.full_name(shape);
             let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
             let table = parts.collect::<Vec<_>>().join(".");

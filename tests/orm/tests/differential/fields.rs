@@ -18,6 +18,7 @@ pub(super) const COLUMN_TYPES: &[&str] = &[
     "year",
     "decimal(6,2)",
     "decimal(18,0)",
+    "decimal(18,4)",
     "decimal(40,10)",
     "float",
     "double",

@@ -15,13 +15,14 @@ use sea_query::{
 };
 
 use super::search::Tokenizer;
-use super::{conversions, raw_sql};
+use super::{conversions, raw_sql, stored};
 use crate::backend::lowered;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text,
-    coerce_now, date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
+    Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, NarrowColumns, Purpose,
+    Search, clock_text, coerce_now, date_text, decimal, fill, json_path, like, wildcards,
+    write_query, write_window,
 };
 use crate::table::{Column, Definition, Type, stated_charset};
 use crate::value::{Bound, FieldKind};
@@ -208,6 +209,11 @@ impl Dialect for MySqlDialect {
 
     fn columns(&self, table: &declared::Table) -> Vec<Definition> {
         lowered::columns(table, self.can.has_wrong_clock)
+    }
+
+    fn narrow_columns(&self, name: &str, table: &declared::Table) -> Option<NarrowColumns> {
+        let (query, arguments) = stored::columns_with_types(name, &lowered::narrow_types(table)?);
+        Some(NarrowColumns::Query(query, arguments))
     }
 
     fn form(&self, _: &str, column: &Column) -> Form {

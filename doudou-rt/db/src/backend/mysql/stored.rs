@@ -1,4 +1,6 @@
-//! Queries of the catalogue for functions and triggers.
+//! Queries of the catalogue for functions, triggers and the types of columns.
+
+use doudou_model::mysql::model::ColumnType;
 
 use super::raw_sql;
 use crate::driver::{Event, Search, StoredCode, remote};
@@ -44,5 +46,23 @@ fn assignments(table: &str, columns: &[&str], event: Event) -> Search {
         arguments.extend([format!("{mention}="), mention].map(Bound::Text));
     }
     arguments.push(table.into());
+    (query, arguments)
+}
+
+/// Returns a query for the names of those `columns` of a table that are stored with the given type.
+/// Attributes such as `unsigned` aren't compared.
+pub(super) fn columns_with_types(table: &str, columns: &[(&str, ColumnType)]) -> Search {
+    let test = "column_name = ? AND substring_index(column_type, ' ', 1) = ?";
+    let tests = vec![test; columns.len()].join(" OR ");
+    let query = format!(
+        "SELECT column_name FROM information_schema.columns WHERE table_schema = DATABASE() \
+         AND table_name = ? AND ({tests}) ORDER BY ordinal_position"
+    );
+    let mut arguments = vec![Bound::from(table)];
+    for (name, ty) in columns {
+        let spelling = ty.to_string();
+        let without_attributes = spelling.split(' ').next().unwrap_or_default();
+        arguments.extend([*name, without_attributes].map(Bound::from));
+    }
     (query, arguments)
 }

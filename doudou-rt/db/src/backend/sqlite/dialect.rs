@@ -19,8 +19,8 @@ use crate::backend::lowered;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Found, Lookup, Purpose, Scaled, Search, coerce, fill, json_path,
-    like, write_query, write_window,
+    Capabilities, Dialect, Form, Found, Lookup, NarrowColumns, Purpose, Scaled, Search, coerce,
+    fill, json_path, like, write_query, write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -165,6 +165,17 @@ impl Dialect for SqliteDialect {
 
     fn columns(&self, table: &declared::Table) -> Vec<Definition> {
         lowered::columns(table, false)
+    }
+
+    fn narrow_columns(&self, name: &str, table: &declared::Table) -> Option<NarrowColumns> {
+        let catalogue = self.catalogue.as_ref()?;
+        let mut names = Vec::new();
+        for (column, narrow) in lowered::narrow_types(table)? {
+            if catalogue.column(name, column) == Some(&Stored::Own(Type::from(&narrow))) {
+                names.push(column.to_owned());
+            }
+        }
+        Some(NarrowColumns::Known(names))
     }
 
     fn form(&self, table: &str, column: &Column) -> Form {

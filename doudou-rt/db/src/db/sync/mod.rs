@@ -148,6 +148,9 @@ impl Db {
     /// Tables that the structs cannot work with are an [`Error::Schema`] that names the cure. So is a
     /// SQLite table that another tool made: `doudou ddl sync` converts it, and [`SyncMode::Off`] uses
     /// it as it is.
+    ///
+    /// Also with [`SyncMode::Off`], it fails for a narrow time or decimal column if the package has
+    /// no `wide-columns` line; see [`Backend`](crate::Backend#narrow-columns).
     #[doc(alias("migration", "migrate", "schema migration"))]
     pub async fn sync(&self, tables: Tables) -> Result<()> {
         let sync = self.new_sync(tables, None);
@@ -220,6 +223,11 @@ impl Db {
             return Err(Error::Config(conflict.to_owned()));
         }
 
+        // A version that can't use the tables must not be recorded as running.
+        if sync.release.settings().mode == Mode::Off {
+            Box::pin(self.check_widths(sync.tables)).await?;
+        }
+
         // There is nothing to compare or to record. Placement, policies and views are still checked.
         if sync.release.settings().mode == Mode::Off && !sync.release.is_recorded() {
             if options.tenant_role.is_some() || self.is_distributed() {
@@ -248,6 +256,7 @@ impl Db {
         }
 
         let sync = result.map_err(failed)??;
+        Box::pin(self.check_widths(sync.tables)).await?;
         Box::pin(self.report_views()).await?;
         Ok(sync)
     }

@@ -1,0 +1,75 @@
+//! Refuses a table with narrow columns, unless its package has a `wide-columns` line.
+
+use super::handle::Db;
+use super::operation::Operation;
+use super::session::Session;
+use crate::driver::{Script, Search};
+use crate::error::{Error, Result};
+use crate::sql::NarrowColumns;
+use crate::table::Tables;
+
+impl Db {
+    /// Checks all tables of a domain now, so that a service fails at startup and not in a request.
+    pub(super) async fn check_widths(&self, tables: Tables) -> Result<()> {
+        let builder = self.0.shared.pool.source.builder();
+        for shape in tables.shapes {
+            builder.note_table(shape);
+        }
+        if builder.unchecked_table().is_none() {
+            return Ok(());
+        }
+
+        // The builder of a session has the current catalogue.
+        let db = self.internal();
+        let mut session = db.session(Operation::Sync).await?;
+        for shape in tables.shapes {
+            session.builder.note_table(shape);
+        }
+        session.check_widths().await
+    }
+}
+
+impl Session<'_> {
+    /// Fails if a table that the operation's statements use has a narrow column.
+    ///
+    /// A refusal isn't remembered, so the table can be used as soon as a sync has widened it.
+    pub(super) async fn check_widths(&mut self) -> Result<()> {
+        while let Some(shape) = self.builder.unchecked_table() {
+            let names = match self.builder.narrow_columns(shape) {
+                None => Vec::new(),
+                Some(NarrowColumns::Known(names)) => names,
+                Some(NarrowColumns::Query(text, values)) => self.find_names((text, values)).await?,
+            };
+            if !names.is_empty() {
+                return Err(refusal(&self.builder.table(shape), &names));
+            }
+            self.builder.accept_widths(shape);
+        }
+        Ok(())
+    }
+
+    /// Returns the names that a query of the catalogue finds.
+    async fn find_names(&mut self, search: Search) -> Result<Vec<String>> {
+        // The query would take the snapshot of the caller's transaction. That is accepted only if
+        // the spare connection fails.
+        if self.depth > 0
+            && let Some(rows) = self.shared.pool.search_aside(search.clone()).await
+        {
+            return rows.all();
+        }
+
+        let (text, arguments) = search;
+        self.checkout.connection()?.run_script(Script::new(text, arguments, true)).await?.rows.all()
+    }
+}
+
+/// Returns the error for the narrow columns of a table.
+fn refusal(table: &str, columns: &[String]) -> Error {
+    let names: Vec<_> = columns.iter().map(|column| format!("`{table}.{column}`")).collect();
+    Error::Schema(format!(
+        "the stored type of {} is narrower than the default one; add a line to \
+         `[package.metadata.doudou]` in Cargo.toml: `wide-columns = false` keeps the columns, and \
+         `wide-columns = true` and a sync widen them",
+        names.join(", ")
+    ))
+}

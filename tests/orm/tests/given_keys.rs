@@ -6,7 +6,7 @@ use doudou_test_tables::dao::r#match::{ORDER, TYPE};
 use doudou_test_tables::domain::Match;
 
 use crate::named;
-use crate::read_back::{ROWS, with_edition, with_rights};
+use crate::read_back::{ROWS, with_rights};
 
 /// The privileges of an account that sees triggers.
 const WITH_TRIGGERS: &str = "SELECT, INSERT, UPDATE, DELETE, TRIGGER";
@@ -35,7 +35,7 @@ async fn prepare(db: &Db, database: &Database, assignments: &str) {
 #[track_caller]
 fn assert_lost(result: Result<Match>) {
     let error = result.unwrap_err();
-    assert!(matches!(error, Error::Unreturned(_) | Error::Unsupported(_)), "{error:?}");
+    assert!(matches!(error, Error::Unsupported(_)), "{error:?}");
 }
 
 /// Gives every row a new key, unless its type is 9.
@@ -45,22 +45,20 @@ const RANDOM_KEY: &str =
 #[tokio::test]
 async fn a_table_without_triggers_pays_nothing_for_them() {
     for rights in [ROWS, WITH_TRIGGERS] {
-        for (has_edition, expected) in [(true, [2, 4]), (false, [4, 4])] {
-            with_edition(has_edition, rights, async |db, counter, database| {
-                prepare(db, database, "").await;
-                let trips = async |db: Db, name: &str| {
-                    let [old, new] =
-                        ["old", "new"].map(|prefix| move |run| format!("{name}{prefix}{run}"));
-                    Ok::<_, Error>([
-                        counter.lowest(async |run| db.insert(&row(&old(run), 1)).await).await,
-                        counter.lowest(async |run| rename(&db, &old(run), &new(run)).await).await,
-                    ])
-                };
-                assert_eq!(trips(db.clone(), "a").await.unwrap(), expected);
-                assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), expected);
-            })
-            .await;
-        }
+        with_rights(rights, async |db, counter, database| {
+            prepare(db, database, "").await;
+            let trips = async |db: Db, name: &str| {
+                let [old, new] =
+                    ["old", "new"].map(|prefix| move |run| format!("{name}{prefix}{run}"));
+                Ok::<_, Error>([
+                    counter.lowest(async |run| db.insert(&row(&old(run), 1)).await).await,
+                    counter.lowest(async |run| rename(&db, &old(run), &new(run)).await).await,
+                ])
+            };
+            assert_eq!(trips(db.clone(), "a").await.unwrap(), [4, 4]);
+            assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), [4, 4]);
+        })
+        .await;
     }
 }
 

@@ -66,6 +66,7 @@ macro_rules! on_each_url {
 mod basics;
 mod batches;
 mod cancellation;
+mod contended;
 mod credentials;
 mod dates;
 mod differential;

@@ -2,8 +2,8 @@
 
 use doudou_db::{Db, Error, Result};
 use doudou_test_support::counter::Counter;
+use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, servers};
-use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{team, user};
 use doudou_test_tables::domain::{Match, Team};
 use futures_util::future::{BoxFuture, join_all};
@@ -15,33 +15,19 @@ use crate::{named, start};
 /// The privileges of an account that may only change rows. MySQL hides triggers from it.
 pub(crate) const ROWS: &str = "SELECT, INSERT, UPDATE, DELETE";
 
-/// Runs a test with and without the edition.
+/// Runs a test with the privileges [`ROWS`].
 async fn on_each(test: impl AsyncFn(&Db, &Counter, &Database)) {
     with_rights(ROWS, test).await;
 }
 
-/// Like [`on_each`], for an account with these privileges.
-pub(crate) async fn with_rights(rights: &str, test: impl AsyncFn(&Db, &Counter, &Database)) {
-    for has_edition in [false, true] {
-        with_edition(has_edition, rights, &test).await;
-    }
-}
-
 /// Runs a test on each server, with one connection of an account with these privileges.
-pub(crate) async fn with_edition(
-    has_edition: bool,
-    rights: &str,
-    test: impl AsyncFn(&Db, &Counter, &Database),
-) {
+pub(crate) async fn with_rights(rights: &str, test: impl AsyncFn(&Db, &Counter, &Database)) {
     for server in servers() {
         let database = server.database("read_back").await;
         start(&database.url, &[]).await.unwrap();
         let account = database.account(&format!("GRANT {rights} ON * TO {{}}")).await;
         let counter = Counter::new(&account.url).await;
-        let db = counter.connect_without_edition().await.without_returning();
-        if has_edition {
-            db.assume_edition();
-        }
+        let db = counter.connect().await.without_returning();
         test(&db, &counter, &database).await;
     }
 }
@@ -51,31 +37,28 @@ fn new(name: impl Into<String>) -> team::New {
 }
 
 #[tokio::test]
-async fn only_a_write_that_may_need_undoing_has_a_transaction_with_the_edition() {
-    for (has_edition, expected) in [(true, [2, 2, 4, 1]), (false, [4, 4, 4, 1])] {
-        with_edition(has_edition, ROWS, async |db, counter, _| {
-            let trips = async |db: Db, name: &str| {
-                let new = |kind, run| new(format!("{name}{kind}{run}"));
-                Ok::<_, Error>([
-                    counter.lowest(async |run| db.insert(new(1, run)).await).await,
-                    counter
-                        .lowest(async |run| db.patch(1, team::NAME.set(run.to_string())).await)
-                        .await,
-                    counter.lowest(async |_| db.patch(1, team::PARENT_ID.increase(0)).await).await,
-                    counter.lowest(async |run| db.insert_returning_key(new(2, run)).await).await,
-                ])
-            };
-            db.insert(new("first")).await.unwrap();
-            assert_eq!(trips(db.clone(), "a").await.unwrap(), expected);
-            assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), expected);
-        })
-        .await;
-    }
+async fn a_write_that_reads_its_row_back_has_a_transaction_or_a_savepoint() {
+    on_each(async |db, counter, _| {
+        let trips = async |db: Db, name: &str| {
+            let new = |kind, run| new(format!("{name}{kind}{run}"));
+            Ok::<_, Error>([
+                counter.lowest(async |run| db.insert(new(1, run)).await).await,
+                counter
+                    .lowest(async |run| db.patch(1, team::NAME.set(run.to_string())).await)
+                    .await,
+                counter.lowest(async |run| db.insert_returning_key(new(2, run)).await).await,
+            ])
+        };
+        db.insert(new("first")).await.unwrap();
+        assert_eq!(trips(db.clone(), "a").await.unwrap(), [4, 4, 1]);
+        assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), [4, 4, 1]);
+    })
+    .await;
 }
 
 #[tokio::test]
-async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
-    with_edition(true, ROWS, async |db, _, database| {
+async fn a_patch_returns_its_row_although_a_delete_waits_for_it() {
+    on_each(async |db, _, database| {
         db.insert(new("a")).await.unwrap();
         let trigger = "CREATE TRIGGER t BEFORE UPDATE ON team FOR EACH ROW \
                        SET NEW.name = concat(NEW.name, get_lock(DATABASE(), 60))";
@@ -88,7 +71,7 @@ async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
                        WHERE db = DATABASE() AND (state = ? OR info LIKE ?)";
             while other.query::<i64>(sql, (verb, format!("{verb}%"))).await.unwrap() == [0] {}
         };
-        // The deletion waits for the row, and so gets it before the read does.
+        // The deletion waits for the row, and would get it between the update and the read.
         let delete = async {
             until_runs("User lock").await;
             let open = async {
@@ -99,7 +82,7 @@ async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
             tokio::join!(other.delete::<Team>(1), open).0.unwrap();
         };
         let (patched, ()) = tokio::join!(db.patch(1, team::NAME.set("b")), delete);
-        assert!(matches!(patched, Err(Error::Unreturned(_))), "{patched:?}");
+        assert_eq!(patched.unwrap().name, "b1");
     })
     .await;
 }
@@ -125,22 +108,6 @@ async fn an_account_that_may_only_select_and_insert_can_insert() {
         assert_eq!(inside.await.unwrap(), 3);
         write(db.clone(), "outside").await.unwrap();
         write(db.clone(), "again").await.unwrap();
-    })
-    .await;
-}
-
-/// A proxy that splits reads from writes sends a read to the primary if it has `FOR UPDATE`, or
-/// is in a transaction.
-#[tokio::test]
-async fn a_read_back_that_may_not_lock_is_in_a_transaction() {
-    needs!(MySql);
-    with_edition(true, "SELECT, INSERT", async |db, counter, database| {
-        if database.server.mariadb {
-            return;
-        }
-        db.insert(new("first")).await.unwrap();
-        let trips = counter.lowest(async |run| db.insert(new(run.to_string())).await).await;
-        assert_eq!(trips, 4);
     })
     .await;
 }
@@ -236,7 +203,7 @@ fn write_randomly(db: Db, seed: u64, depth: u32) -> BoxFuture<'static, Result<Ve
 
 #[tokio::test]
 async fn a_failure_undoes_exactly_its_own_writes() {
-    with_edition(false, ROWS, async |db, _, database| {
+    on_each(async |db, _, database| {
         let trigger = "ALTER TABLE team MODIFY name varchar(64); CREATE TRIGGER t BEFORE INSERT \
                        ON team FOR EACH ROW SET NEW.name = nullif(NEW.name, 'unreadable')";
         database.run(trigger).await.unwrap();

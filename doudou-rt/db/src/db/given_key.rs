@@ -9,7 +9,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::row_source::RowSource;
+use super::row_source::lost_row;
 use super::session::Session;
 use crate::driver::{Event, Script, StoredCode};
 use crate::error::{Error, Result};
@@ -97,7 +97,7 @@ impl Session<'_> {
         triggers
     }
 
-    /// Returns the result of a read-back unchanged. If it is the error of [`Self::lost_row`], this
+    /// Returns the result of a read-back unchanged. If it is the error of [`lost_row`], this
     /// records that the table has a trigger that sets the key, which the catalogue hasn't shown.
     pub(super) fn note_loss(
         &self,
@@ -105,7 +105,7 @@ impl Session<'_> {
         shape: &Shape,
         event: Event,
     ) -> Result<Fetched> {
-        if matches!(found, Err(Error::Unreturned(_) | Error::Unsupported(_))) {
+        if matches!(found, Err(Error::Unsupported(_))) {
             self.shared.key_triggers.learn(shape, event, Triggers::SetKey);
         }
         found
@@ -126,14 +126,13 @@ impl Session<'_> {
     }
 
     /// Inserts a row, and reads it back as `by_key`, which compares these `columns`. Fails if a
-    /// trigger has given the row another key. For `may_need_undo`, see [`Self::begin_write`].
+    /// trigger has given the row another key. It leaves a transaction for [`Self::end`].
     pub(super) async fn insert_under_key(
         &mut self,
         row: Changes,
         by_key: Rows,
         columns: &[usize],
         mode: InsertMode,
-        may_need_undo: bool,
     ) -> Result<Fetched> {
         let shape = by_key.shape;
         let rows = [row];
@@ -141,11 +140,10 @@ impl Session<'_> {
         let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
         let triggers = self.triggers(shape, columns, Event::Insert).await;
         if triggers == Triggers::SetKey {
-            return Box::pin(self.insert_with_key_trigger(statement, &rows, by_key, may_need_undo))
-                .await;
+            return Box::pin(self.insert_with_key_trigger(statement, &rows, by_key)).await;
         }
 
-        self.begin_write(RowSource::Read, may_need_undo).await?;
+        self.begin().await?;
         self.write(statement, false, &rows, None).await?;
         let read_back = self.read_written(by_key).await;
         let found = self.note_loss(read_back, shape, Event::Insert)?;
@@ -156,8 +154,7 @@ impl Session<'_> {
         // An unseen trigger may have changed the key, and the row with other values is an older one.
         let is_primary = columns == shape.key();
         if Box::pin(self.takes_another_key(shape, rows, is_primary)).await? {
-            let lost = self.lost_row(shape);
-            return self.note_loss(Err(lost), shape, Event::Insert);
+            return self.note_loss(Err(lost_row(shape)), shape, Event::Insert);
         }
         // Undoing the rows that a trigger has written elsewhere locks gaps, so once must be enough.
         self.shared.key_triggers.learn(shape, Event::Insert, Triggers::KeepKey);
@@ -178,22 +175,12 @@ impl Session<'_> {
         let statement = self.builder.insert(shape, &mut rows, InsertMode::default())?;
         let depth = self.checkout.connection()?.depth;
 
-        // The outer result is that of the transaction, and the inner one that of the insert.
-        let insert_and_undo = async {
-            self.checkout.connection()?.begin(None).await?;
-            let inserted = self.run(statement, false).await;
-            match (self.checkout.connection()?.recover(depth).await, inserted) {
-                // Such as a deadlock, which has ended the transaction.
-                (Err(_), Err(cause)) => Err(cause),
-                (undone, inserted) => undone.map(|()| inserted),
-            }
-        };
-        let repeated = match insert_and_undo.await {
-            Ok(repeated) => repeated,
-            // Outside a transaction, the first insert has committed.
-            Err(error) if depth == 0 => return Err(error.after_write()),
-            Err(error) => return Err(error),
-        };
+        self.checkout.connection()?.begin(None).await?;
+        let repeated = self.run(statement, false).await;
+        if let Err(error) = self.checkout.connection()?.recover(depth).await {
+            // The insert's own error explains more, such as a deadlock that has ended the transaction.
+            return Err(repeated.err().unwrap_or(error));
+        }
 
         match repeated {
             Ok(_) => Ok(true),
@@ -217,14 +204,12 @@ impl Session<'_> {
         statement: Statement,
         rows: &[Changes; 1],
         by_key: Rows,
-        may_need_undo: bool,
     ) -> Result<Fetched> {
         let shape = by_key.shape;
         let in_transaction = self.checkout.connection()?.depth > 0;
         let had_older_row = !in_transaction && self.has_row(by_key.clone()).await?;
 
-        let may_roll_back = may_need_undo || in_transaction || had_older_row;
-        self.begin_write(RowSource::Read, may_roll_back).await?;
+        self.begin().await?;
         self.write(statement.clone(), false, rows, None).await?;
         let found = self.read_written(by_key.clone()).await?;
         let may_be_older =
@@ -237,7 +222,7 @@ impl Session<'_> {
         self.checkout.connection()?.roll_back(self.depth).await?;
         self.begin().await?;
         if self.has_row(by_key.clone()).await? {
-            return Err(self.lost_row(shape));
+            return Err(lost_row(shape));
         }
 
         self.write(statement, false, rows, None).await?;

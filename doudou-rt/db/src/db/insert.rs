@@ -109,8 +109,9 @@ impl<S: Tenancy> Db<S> {
     /// but an `auto` column whose value is 0 gets a new id. So
     /// `db.insert(&User { id: 0, ..original })` copies a row, without its related rows.
     ///
-    /// On MySQL, a second statement reads the row in the same transaction.
-    /// [`insert_returning_key`](Self::insert_returning_key) needs no such read.
+    /// The returned row never shows a later change by another session. On MySQL, a second statement
+    /// reads it in the same transaction. [`insert_returning_key`](Self::insert_returning_key) needs
+    /// no such read.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -297,14 +298,11 @@ impl NewKey {
     }
 }
 
-/// Whether the database computes a value of a new row that calls for a transaction around the
-/// insert; see `may_need_undo` of [`Session::begin_write`].
-fn has_uncertain_value(row: &Changes, layout: &Layout, source: RowSource) -> bool {
-    layout.columns.iter().enumerate().any(|(at, column)| match row.get(at) {
-        // Another session could change the result of a formula before it is read back.
-        Some(change) => source == RowSource::Read && change.reads_row(),
-        // The field may be unable to read the default or the generated value.
-        None => column.may_compute_unreadable() || layout.forms[at].is_foreign && !column.is_auto,
+/// Whether a new row gets a default or a generated value that its field may be unable to read.
+fn may_get_unreadable_value(row: &Changes, layout: &Layout) -> bool {
+    layout.columns.iter().enumerate().any(|(at, column)| {
+        let is_foreign = layout.forms[at].is_foreign && !column.is_auto;
+        row.get(at).is_none() && (column.may_compute_unreadable() || is_foreign)
     })
 }
 
@@ -446,9 +444,9 @@ impl Session<'_> {
         let mode = InsertMode { returning, only_key: false, lock };
         let key = self.new_key(shape, &layout, &row, source)?;
         let is_account = self.shared.accounts.has(shape);
-        let may_need_undo = is_account || has_uncertain_value(&row, &layout, source);
 
         let mut result = if returning || key.has_auto_column(&layout) {
+            let may_need_undo = is_account || may_get_unreadable_value(&row, &layout);
             let mut rows = [row];
             let statement = self.builder.insert(shape, &mut rows, mode)?;
             self.begin_write(source, may_need_undo).await?;
@@ -466,7 +464,7 @@ impl Session<'_> {
         } else {
             // The server reports no part of this key, so the row is read back by the given values.
             let by_key = key.rows(shape, &layout, 0);
-            Box::pin(self.insert_under_key(row, by_key, &key.columns, mode, may_need_undo)).await
+            Box::pin(self.insert_under_key(row, by_key, &key.columns, mode)).await
         };
 
         if is_account && let Ok(found) = &result {

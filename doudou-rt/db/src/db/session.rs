@@ -109,7 +109,7 @@ impl Session<'_> {
     }
 
     /// Whether [`Self::begin`] was called.
-    pub(super) fn can_undo(&mut self) -> bool {
+    fn can_undo(&mut self) -> bool {
         self.checkout.connection().is_ok_and(|connection| connection.depth > self.depth)
     }
 

@@ -9,7 +9,7 @@ use sea_query::BinOper;
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::operation::Operation;
-use super::row_source::RowSource;
+use super::row_source::{RowSource, lost_row};
 use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
@@ -66,8 +66,9 @@ impl<S: Tenancy> Db<S> {
     /// can change the primary key. For the old values, read the row with `for_update()` first, in
     /// the same transaction.
     ///
-    /// On MySQL and MariaDB, a second statement reads the row, as for [`insert`](Self::insert). The
-    /// result of a computed change, such as `increase`, is always that of this call.
+    /// The returned row is the one that this call has written, even if other sessions write it at
+    /// the same time. On MySQL and MariaDB, a second statement reads it in the same transaction. If
+    /// you don't need the row, [`update_where`](Self::update_where) takes one round trip.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -430,11 +431,8 @@ impl Session<'_> {
         }
 
         let layout = self.builder.layout(shape);
-        let may_need_undo = may_repeat
-            || replaced_key.is_some()
-            || (0..layout.columns.len()).any(|at| layout.admits_unreadable(at))
-            // Another session could change a computed value before it is read back.
-            || !returning && changes.0.iter().any(|(_, change)| change.reads_row());
+        let may_need_undo =
+            may_repeat || (0..layout.columns.len()).any(|at| layout.admits_unreadable(at));
         self.begin_write(source, may_need_undo).await?;
 
         let result = match (self.update(&rows, changes, returning).await, source) {
@@ -444,7 +442,7 @@ impl Session<'_> {
             }
             (Ok(done), RowSource::Returning) => only_one(done.rows),
             (Ok(done), _) if done.affected == 0 => Err(Error::NotFound { table: shape.name() }),
-            _ if is_taken => Err(self.lost_row(shape)),
+            _ if is_taken => Err(lost_row(shape)),
             // On `NotFound`, an upsert goes on to search for the row.
             _ if self.operation != Operation::Patch => self.read_back(by_new_key).await,
             _ if replaced_key.is_some() => {

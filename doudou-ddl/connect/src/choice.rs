@@ -1,4 +1,4 @@
-//! Chooses the database, and finds the signs that another one was meant.
+//! Chooses the database, and fails on a sign that another one was meant.
 //!
 //! The precedence of the sources always gives an answer. There is a conflict if it overrules a
 //! source that was written for this run: the selected profile, or variables that rank no lower than
@@ -22,7 +22,8 @@ impl Target {
     /// Chooses the database of a service or a command. `profile` is that of the files in `lookup`.
     ///
     /// # Errors
-    /// Fails if the variables are incomplete or invalid, or if neither of two databases wins.
+    /// Fails if the variables are incomplete or invalid, and with [`Error::Conflict`] on a sign that
+    /// another database is meant.
     pub fn choose(lookup: Lookup<'_>, profile: &Profile) -> Result<Chosen, Error> {
         // If the profile of `--env NAME` has `DB_HOST` or `DB_SCHEMA`, the URL of a shared file
         // must not overrule it. `doudou deploy` takes no URL from `.env` either.
@@ -40,7 +41,9 @@ impl Target {
 
         let mut chosen = Self::from_variables(&visible)
             .map_err(|error| with_unset_references(error, &visible, profile))?;
-        chosen.conflict = find_conflict(&chosen, &visible, profile);
+        if let Some(conflict) = find_conflict(&chosen, &visible, profile) {
+            return Err(Error::Conflict(conflict));
+        }
 
         let zone_warnings = chosen.target.read_zone_of(&visible, profile)?;
         chosen.warnings.extend(zone_warnings);

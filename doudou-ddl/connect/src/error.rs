@@ -7,6 +7,10 @@ pub enum Error {
     /// The options are invalid or incomplete, or name a file that can't be used.
     #[error("{0}")]
     Options(String),
+    /// The settings suggest that another database is meant than the one that they select. The message
+    /// has both sources and the cure.
+    #[error("{0}")]
+    Conflict(String),
     /// The connection could not be established.
     #[error("can't connect to {to}: {message}")]
     Connect {

@@ -32,13 +32,16 @@ fn the_scheme_selects_the_database() {
 }
 
 #[test]
-fn the_url_wins_over_variables_of_the_same_source() {
+fn a_url_wins_over_variables_of_lower_precedence_and_conflicts_with_others() {
     let parts = "DB_HOST=h\nDB_USER=u\nDB_SCHEMA=s\n";
     let file = format!("DATABASE_URL=mysql://u:p@file/s\n{parts}");
     let exported = [("DATABASE_URL", "mysql://u:p@process/s"), ("DB_USER", "other")];
     assert_eq!(shown(&exported, &file), "u@process:3306/s");
-    assert_eq!(shown(&[], &file), "u@file:3306/s");
     assert_eq!(shown(&[("DB_HOST", "other"), ("DATABASE_URL", "")], parts), "u@other:3306/s");
+
+    let error = choose(&[], &file).unwrap_err();
+    assert!(error.starts_with("two databases") && error.contains("DB_HOST in .env"), "{error}");
+    assert_eq!(shown(&[], &format!("DATABASE_URL=mysql://v:p@h/s\n{parts}")), "v@h:3306/s");
 }
 
 #[test]

@@ -82,8 +82,6 @@ pub struct Chosen {
     pub origin: String,
     /// Warnings about the URL and the account.
     pub warnings: Vec<String>,
-    /// A sign that another database is meant, with both sources. Nothing may run then.
-    pub conflict: Option<String>,
     /// A `DB_PORT` that contradicts a file's URL. Kubernetes sets it for any service named `db`, so
     /// only a command refuses to go on.
     pub other_port: Option<String>,
@@ -133,7 +131,7 @@ impl Target {
                 chosen.origin, chosen.target
             );
             if name != "DB_PORT" {
-                return Err(Error::Options(message));
+                return Err(Error::Conflict(message));
             }
             chosen.other_port = Some(message);
         }
@@ -241,15 +239,7 @@ impl Target {
 
 impl Chosen {
     fn new(target: Target, origin: String, winner: Variable) -> Self {
-        Self {
-            target,
-            origin,
-            warnings: Vec::new(),
-            conflict: None,
-            other_port: None,
-            winner,
-            has_url: false,
-        }
+        Self { target, origin, warnings: Vec::new(), other_port: None, winner, has_url: false }
     }
 }
 

@@ -29,6 +29,15 @@ fn the_generator_needs_neither_tokio_nor_sqlx() {
     );
 }
 
+#[test]
+fn conflicting_settings_fail_before_anything_connects() {
+    let with_database = |name| options(&[("DATABASE_URL", "mysql://db/shop"), ("DB_SCHEMA", name)]);
+    with_database("shop").unwrap();
+    let Err(Error::Config(message)) = with_database("other") else { panic!("it is accepted") };
+    assert!(message.contains("DB_SCHEMA in the environment is `other`"), "{message}");
+    assert!(message.ends_with("remove one of them"), "{message}");
+}
+
 #[tokio::test]
 async fn sync_adds_in_development_checks_in_production_and_never_drops() {
     let (urls, _guard) = all_urls().await;

@@ -62,8 +62,6 @@ pub struct Options {
     pub(crate) target: Target,
     /// The variable and the file that name `target`, unless the program does.
     pub(crate) origin: Option<String>,
-    /// The warning that the settings may have meant another database.
-    pub(crate) conflict: Option<String>,
     /// Whether `target` is the database of a test, in which all tables are the program's own.
     pub(crate) is_scratch: bool,
     /// Whether it is SQLite only by default, in a program with a server's driver.
@@ -174,7 +172,6 @@ impl Options {
             zone: declared::TIME_ZONE.read(values)?.or_else(|| target.zone()),
             target,
             origin: None,
-            conflict: None,
             is_scratch: false,
             is_stand_in: false,
             prefix: declared::PREFIX.read(values)?,
@@ -220,8 +217,7 @@ impl Options {
     /// A `DATABASE_URL` from a file never overrides `DB_HOST`, `DB_SCHEMA`, `DB_USER` or
     /// `DB_PASSWD` of the environment. `doudou-ddl` chooses in the same way.
     ///
-    /// If the settings name two databases, or a profile names none, a warning has both sources.
-    /// [`Db::sync`](crate::Db::sync) and [`Db::release`](crate::Db::release) then fail.
+    /// If the settings name two databases, or a profile names none, it fails with [`Error::Config`].
     ///
     #[doc = include_str!("choice.md")]
     pub fn from_env() -> Result<Self> {
@@ -253,11 +249,11 @@ impl Options {
 
     fn read(lookup: impl Fn(&str) -> Option<Variable>, profile: &Profile) -> Result<Self> {
         let chosen = Target::choose(&|name| Ok(lookup(name)), profile).map_err(invalid)?;
-        warn(chosen.warnings.into_iter().chain(chosen.other_port).chain(chosen.conflict.clone()));
+        warn(chosen.warnings.into_iter().chain(chosen.other_port));
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = is_development(&get("GDD_ENV").unwrap_or_default());
         let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
-        let options = Self { origin: Some(chosen.origin), conflict: chosen.conflict, ..options };
+        let options = Self { origin: Some(chosen.origin), ..options };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 

@@ -219,9 +219,6 @@ impl Db {
                 "call `sync` on the pool, outside any transaction".into(),
             ));
         }
-        if let Some(conflict) = options.conflict.as_deref() {
-            return Err(Error::Config(conflict.to_owned()));
-        }
 
         // A version that can't use the tables must not be recorded as running.
         if sync.release.settings().mode == Mode::Off {

@@ -166,7 +166,7 @@ fn database_of_url(url: &str, variables: &Variables) -> Result<Database, Failure
 fn database_of_service(variables: &Variables) -> Result<Database, Failure> {
     let lookup = |name: &str| variables.get(name);
     let chosen = Target::choose(&lookup, &variables.files.profile).map_err(failed)?;
-    if let Some(conflict) = chosen.other_port.or(chosen.conflict) {
+    if let Some(conflict) = chosen.other_port {
         return Err(failed(conflict));
     }
     output::warn(chosen.warnings);

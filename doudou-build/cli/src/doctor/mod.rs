@@ -147,18 +147,18 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
     };
     let name = &package.name;
     let chosen = package.in_folder(choose).ok()?;
-    let Chosen { target, origin, conflict, other_port, .. } = match chosen {
+    let Chosen { target, origin, other_port, .. } = match chosen {
         Ok(chosen) => chosen,
+        // A conflict keeps the service from running.
+        Err(doudou_connect::Error::Conflict(conflict)) => {
+            return Some(Err(failure!("{name}: {conflict}")));
+        }
         Err(error) => {
             warnings.push(format!("{name}: {error}"));
             return None;
         }
     };
 
-    // A conflict keeps the service from running.
-    if let Some(conflict) = conflict {
-        return Some(Err(failure!("{name}: {conflict}")));
-    }
     if let Some(warning) = other_port {
         warnings.push(format!("{name}: {warning}"));
     }

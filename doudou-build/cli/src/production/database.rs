@@ -53,8 +53,8 @@ pub(super) fn warn_of_missing_driver(package: &Package, settings: &Settings) {
 /// Warns if a profile takes its time zone from the process, which is UTC in a container without `TZ`.
 pub(super) fn warn_of_local_zone(workspace: &Workspace, package: &Package, settings: &Settings) {
     let is_local = match chosen(package, settings) {
-        Some(Chosen { target, .. }) => target.declaration().is_some_and(Declaration::is_local),
-        None => settings.value(TIME_ZONE.about.name).is_some_and(is_local),
+        Some(Ok(Chosen { target, .. })) => target.declaration().is_some_and(Declaration::is_local),
+        _ => settings.value(TIME_ZONE.about.name).is_some_and(is_local),
     };
     let folders = [package.folder(), &workspace.root];
     if is_local && settings.value("TZ").is_none() && !folders.into_iter().any(dockerfile_sets_zone)
@@ -75,17 +75,18 @@ fn dockerfile_sets_zone(folder: &Path) -> bool {
     code.any(|line| line.split([' ', '\t', '=']).any(|word| word == "TZ"))
 }
 
-/// Returns the database that a container will choose, or `None` if the package has no driver or the
-/// profile's files don't name one completely. A container gets the variables of all files through
-/// its environment, so they have the same precedence.
-fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
+/// Chooses the database as a container will, or returns `None` if the package has no driver. A
+/// container gets the variables of all files through its environment, so they have the same
+/// precedence.
+fn chosen(package: &Package, settings: &Settings) -> Option<Result<Chosen, doudou_connect::Error>> {
+    preferred(package)?;
     let lookup = |name: &str| {
         Ok(settings.entry(name).map(|entry| Variable {
             file: Some(files::shown(&entry.file).into()),
             ..Variable::exported(entry.value.clone())
         }))
     };
-    preferred(package).and(Target::choose(&lookup, &Profile::default()).ok())
+    Some(Target::choose(&lookup, &Profile::default()))
 }
 
 /// Prints the database of a profile.
@@ -93,12 +94,14 @@ fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
 /// # Errors
 /// Its settings conflict, so the service wouldn't start.
 pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
-    let Some(Chosen { target, origin, conflict, .. }) = chosen(package, settings) else {
-        return Ok(());
+    let Chosen { target, origin, .. } = match chosen(package, settings) {
+        Some(Ok(chosen)) => chosen,
+        Some(Err(doudou_connect::Error::Conflict(conflict))) => {
+            return Err(failure!("{}: {conflict}", package.name));
+        }
+        // The profile's files needn't name a database completely.
+        Some(Err(_)) | None => return Ok(()),
     };
-    if let Some(conflict) = conflict {
-        return Err(failure!("{}: {conflict}", package.name));
-    }
     output::line(format_args!("  the database is {target}, from {origin}"));
     Ok(())
 }

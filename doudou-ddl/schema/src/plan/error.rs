@@ -82,7 +82,7 @@ impl From<doudou_connect::Error> for Error {
     fn from(error: doudou_connect::Error) -> Self {
         use doudou_connect::Error as Cause;
         match error {
-            Cause::Options(message) => Self::Options(message),
+            Cause::Options(message) | Cause::Conflict(message) => Self::Options(message),
             Cause::Connect { to, message } => Self::Connect { to, message },
             Cause::TooOld(message) => Self::TooOld(message),
             Cause::Server { doing, code, message } => Self::Server { doing, code, message },

@@ -119,9 +119,6 @@ impl Domain {
         let lookup = |name: &str| Ok(Variable::find(name, &process, &self.settings));
         let chosen = Target::choose(&lookup, &self.settings.profile);
         let chosen = chosen.context("can't find the database")?;
-        if let Some(conflict) = chosen.conflict {
-            return Err(failure!("{conflict}"));
-        }
         package.in_folder(|| ReadOnlyConnection::open(&chosen.target))?
     }
 

@@ -1,4 +1,4 @@
-//! The sessions and API keys of a program without the edition.
+//! The tokens and API keys of accounts.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn of_users(db: &Db) -> Sessions<User> {
 }
 
 #[tokio::test]
-async fn a_token_has_64_characters_and_opens_no_other_table() {
+async fn a_token_has_72_characters_and_opens_no_other_table() {
     let db = Db::test(dao::TABLES.with_logins()).await;
     let user = db.insert(named("ada")).await.unwrap();
     db.insert(team::New { name: "ada".into() }).await.unwrap();
@@ -31,7 +31,7 @@ async fn a_token_has_64_characters_and_opens_no_other_table() {
     let link = users.single_use(user.id, "reset", HOUR).await.unwrap();
     assert_eq!(
         [&tokens.access_token, &tokens.refresh_token, &link].map(String::len),
-        [64, 129, 64]
+        [72, 137, 72]
     );
     assert_eq!(teams.renew(&tokens.refresh_token).await.unwrap_err().status(), 401);
     assert_eq!(teams.redeem(&link, "reset").await.unwrap_err().status(), 401);

@@ -1,8 +1,8 @@
 //! Warnings about mistakes that compile, and about a database's settings.
 
 use doudou_db::Db;
-use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{self, sale};
 
 /// Returns the log lines of some work.
@@ -66,7 +66,7 @@ async fn rows_that_vanish_with_their_parent_are_warned_of() {
 }
 
 #[tokio::test]
-async fn a_read_of_one_row_without_a_filter_is_warned_of_and_refused_with_the_edition() {
+async fn a_read_of_one_row_without_a_filter_is_refused() {
     let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
     let none = || sale::ID.eq_some(None::<i64>);
     let intended = async || {
@@ -76,10 +76,7 @@ async fn a_read_of_one_row_without_a_filter_is_warned_of_and_refused_with_the_ed
         db.one(none().select(sale::ID.max())).await
     };
     assert_eq!(logged(intended()).await, "");
-    assert!(logged(db.find(none())).await.contains("`find` on `sale`"));
-    db.assume_edition();
-    intended().await.unwrap();
-    assert!(matches!(db.find(none()).await, Err(doudou_db::Error::Invalid { .. })));
+    fails!(db.find(none()), doudou_db::Error::Invalid { .. }, "`find` on `sale`");
     assert!(matches!(db.one(none()).await, Err(doudou_db::Error::Invalid { .. })));
     let grouped = none().select((sale::ID, sale::ID.max()));
     assert!(matches!(db.one(grouped).await, Err(doudou_db::Error::Invalid { .. })));

@@ -79,13 +79,9 @@ async fn the_servers_and_the_model_agree_in_a_zone_with_summer_time() {
     assert_eq!(try_pairs(&subjects, pairs, random, &mut BTreeSet::new()).await, 0);
 }
 
-/// Opens a database. `DOUDOU_EDITION` gives its tables the edition.
+/// Opens a database.
 async fn subject(name: &str, url: &str, tables: Tables) -> Subject {
-    let db = Db::test_on(url, tables).await;
-    if std::env::var_os("DOUDOU_EDITION").is_some() {
-        db.assume_edition();
-    }
-    Subject { name: name.to_owned(), db }
+    Subject { name: name.to_owned(), db: Db::test_on(url, tables).await }
 }
 
 /// Returns a database with these tables on SQLite and on each server.

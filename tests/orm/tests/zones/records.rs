@@ -82,7 +82,7 @@ async fn rows_that_may_be_of_0_1_10_are_warned_of_until_that_is_settled() {
             downgrade().await;
         }
         let confirmed = connect(&url, &[("DB_TIME_ZONE_CONFIRMED", "Asia/Shanghai")]).await;
-        confirmed.release(TABLES.with_edition(), service, "1.0.0").await.unwrap();
+        confirmed.release(TABLES, service, "1.0.0").await.unwrap();
         assert_eq!(recorded(&db).await.len(), 1);
     }
 }

@@ -1,5 +1,5 @@
-//! Excerpts of `concepts.md`, `faq.md`, `edition.md`, `go-doudou.md` and `unsupported.md`, and the
-//! short examples of `moving-an-api.md` and `from-axum.md`.
+//! Excerpts of `concepts.md`, `faq.md`, `go-doudou.md` and `unsupported.md`, and the short examples
+//! of `moving-an-api.md` and `from-axum.md`.
 
 use doudou_rt::{Context, Result, Server, Service, db::Db};
 
@@ -28,14 +28,6 @@ pub trait Routes {
 
     #[get("/books/{id}")]
     async fn find_book(&self, id: u64) -> Result<Book>; // GET /books/7
-}
-
-#[doudou_rt::service]
-pub trait Admin {
-    #[security(bearer)]
-    async fn list_users(&self) -> Result<Vec<User>>;
-
-    async fn add_user(&self, name: String) -> Result<()>;
 }
 
 #[doudou_rt::service]

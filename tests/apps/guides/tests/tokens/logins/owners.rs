@@ -159,13 +159,6 @@ async fn a_change_of_an_account_does_not_keep_others_from_logging_in() {
 }
 
 #[tokio::test]
-async fn with_the_edition_a_token_has_72_characters() {
-    let db = Db::test(bookshop::dao::TABLES).await;
-    let account: Account = db.get(new_account(&db, "ada", "").await).await.unwrap();
-    assert_eq!(of_accounts(&db).start(&account).await.unwrap().access_token.len(), 72);
-}
-
-#[tokio::test]
 async fn a_new_account_without_a_password_inherits_no_session() {
     for db in databases().await {
         let sessions = of_accounts(&db);

@@ -29,11 +29,10 @@ pub(crate) fn seed() -> Result<Outcome> {
     Config::from_env().context("can't start the seed")?;
     let config = Config::from_lookup(setting).context("can't start the seed")?;
     let runtime = tokio::runtime::Runtime::new().context("can't start the seed")?;
-    // These two have no field, so the server would read them from the service's `.env`.
+    // An empty name tells the server that a name in the service's `.env` is left out on purpose.
     let server = Server::new(Seed)
         .config(config)
-        .register_as(env::var("GDD_REGISTER_AS").unwrap_or_default())
-        .published_ports(env::var("GDD_PUBLISHED_PORTS").unwrap_or_default());
+        .register_as(env::var("GDD_REGISTER_AS").unwrap_or_default().trim());
     // Only the error's `Debug` form has its causes.
     runtime.block_on(server.run()).map_err(|error| failure!("the seed failed: {error:?}"))?;
     Ok(Outcome::Done)
@@ -48,7 +47,9 @@ fn setting(name: &str) -> Option<String> {
         "GDD_MEM_ON_CONFLICT" => "suffix",
         "GDD_PORT" => "56200",
         "GDD_MEM_PORT" => "56199",
-        "GDD_MANAGE_PORT" | "GDD_MEM_SNAPSHOT" => return env::var(name).ok(),
+        "GDD_MANAGE_PORT" | "GDD_MEM_SNAPSHOT" | "GDD_PUBLISHED_PORTS" => {
+            return env::var(name).ok();
+        }
         _ => return config::var(name),
     };
     Some(env::var(name).unwrap_or_else(|_| default.to_owned()))

@@ -35,6 +35,7 @@
 #[cfg(feature = "runtime")]
 pub mod discover;
 mod endpoint;
+mod etcd_format;
 pub mod hash;
 #[cfg(feature = "runtime")]
 pub mod node;
@@ -52,6 +53,7 @@ pub use discover::Srv;
 #[cfg(feature = "runtime")]
 pub use discover::{Discover, Dns, ListError, NameError, StaticList};
 pub use endpoint::{Endpoint, EndpointState, Endpoints};
+pub use etcd_format::EtcdFormat;
 #[cfg(feature = "runtime")]
 pub use node::Registry;
 pub use protocol::join_status::{JoinFailure, JoinState, JoinStatus, RejectedJoin};

@@ -261,7 +261,8 @@ impl ClientBuilder {
                 .map_err(AddressError::System)?,
         };
 
-        let zone = zone.or_else(|| zone::of_process(registry.is_some()));
+        options.follows_config = zone.is_none();
+        let zone = zone.or_else(|| zone::of_variables(registry.is_some()));
         options.zone = zone.unwrap_or_default().into();
         if let Some(registry) = &registry {
             registry.0.require(&service);

@@ -37,6 +37,16 @@ pub enum ConfigError {
          GDD_MANAGE_USER to serve /go-doudou/ to this machine only"
     )]
     MissingPassword,
+    /// A variable is set, the program's [`Config`](super::Config) lacks its value, and starting
+    /// without that value would do harm.
+    #[error(
+        "{name} is set, but the program's `Config` lacks its value; write \
+         `..Config::from_env()?` instead of `..Config::default()`, or unset {name}"
+    )]
+    Ignored {
+        /// The name of the variable.
+        name: &'static str,
+    },
     /// All missing and invalid values of a struct with [`Settings`](trait@crate::Settings).
     #[error("{}", mistakes.join("\n"))]
     #[non_exhaustive]

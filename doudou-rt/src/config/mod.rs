@@ -10,17 +10,17 @@ mod host;
 mod network;
 mod notice;
 pub(crate) mod origin;
-mod overrides;
 #[doc(hidden)]
 pub mod own;
 mod parse;
+mod parsed;
 pub(crate) mod process;
 mod secret;
 mod setting;
 #[cfg(test)]
 mod tests;
 mod unknown;
-pub(crate) mod variables;
+mod variables;
 
 use std::env::{self, VarError};
 use std::fmt;
@@ -33,12 +33,11 @@ pub use error::{ConfigError, WrongValue};
 pub(crate) use host::host_name;
 pub use network::{Network, NetworkError};
 pub(crate) use notice::{NOTICE, json_line, notice};
-pub(crate) use overrides::Overrides;
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
 pub(crate) use secret::unless_secret;
 pub(crate) use setting::{
-    Origin, Setting, all_settings, changed_variables, settings, value_warnings,
+    Origin, Setting, all_settings, changed_variables, override_warnings, settings, value_warnings,
 };
 use tracing::Level;
 pub(crate) use unknown::misspelled_variables;
@@ -46,7 +45,7 @@ pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
 
 pub use crate::path::{RootPath, RootPathError};
-use doudou_cluster::OnConflict;
+use doudou_cluster::{EtcdFormat, OnConflict};
 
 /// The settings of a server.
 ///
@@ -60,8 +59,8 @@ use doudou_cluster::OnConflict;
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
 ///
-/// Some variables have no field, such as `GDD_CORS_ORIGINS` and `GDD_REGISTER_AS`. They are read with
-/// [`var`], unless a method of [`Server`](crate::Server), a client or a provider replaces them.
+/// Every `GDD_*` variable has a field. [`Config::default`] reads none of them, so write
+/// `..Config::from_env()?` in a program that is deployed.
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
@@ -72,6 +71,10 @@ pub struct Config {
     /// `GDD_SERVICE_NAME`: name of the service on the management pages; clients find it under this
     /// name and also under the names of its traits. Default: unset.
     pub service_name: String,
+    /// `GDD_REGISTER_AS`: the only name under which clients find the service, of at most 255 ASCII
+    /// letters, digits, `-`, `_` and `.`. It replaces the names of the traits and `service_name`;
+    /// an empty name keeps them. Default: unset.
+    pub register_as: Option<String>,
     /// `GDD_BANNER`: prints a banner and the routes at startup. Default: `on`.
     pub banner: bool,
     /// `GDD_BANNER_TEXT`: text of the banner. Default: `doudou`.
@@ -106,6 +109,21 @@ pub struct Config {
     /// `GDD_TRUSTED_PROXIES`: proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted.
     /// Default: unset.
     pub trusted_proxies: Vec<Network>,
+    /// `GDD_PROPAGATE_HEADERS`: headers of a request that its calls
+    /// [pass on](crate::Server::propagate_headers). Startup fails for a credential. Default: unset.
+    pub propagate_headers: Vec<String>,
+    /// `GDD_CORS_ORIGINS`: [origins](crate::Server::cors_origins) whose pages may call the service
+    /// from a browser, such as `https://app.example.org`; `*` alone allows all. Default: unset.
+    pub cors_origins: Vec<String>,
+    /// `GDD_CORS_CREDENTIALS`: lets those origins send cookies. Startup then fails unless they are
+    /// listed by name. Default: `off`.
+    pub cors_credentials: bool,
+    /// `GDD_MCP_URL`: public URL of the tools, without a query; lets MCP clients sign in at
+    /// `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`. Default: unset.
+    pub mcp_url: String,
+    /// `GDD_MCP_LIMIT`: maximum size of an MCP message and of a tool's result, in bytes; at least
+    /// 1 KiB. Default: `1MiB`.
+    pub mcp_limit: u64,
     /// `GDD_TLS_CERT`: PEM file with the certificate chain; enables HTTPS together with
     /// `GDD_TLS_KEY`; SIGHUP reloads both. Default: unset.
     pub tls_cert: PathBuf,
@@ -120,6 +138,9 @@ pub struct Config {
     /// `GDD_GRACE_TIMEOUT`: maximum time for open requests to finish at shutdown; 0 does not
     /// wait. Default: `15s`.
     pub grace_timeout: Duration,
+    /// `GDD_JOB_LEASE`: time after which the running jobs of a silent process are taken over, from
+    /// 1 s to 24 h. Default: `30s`.
+    pub job_lease: Duration,
     /// `GDD_READ_TIMEOUT`: maximum time for a request head, and maximum pause in its body; 0
     /// disables it. Default: `15s`.
     pub read_timeout: Duration,
@@ -137,9 +158,21 @@ pub struct Config {
     /// `GDD_MAX_CONNECTIONS`: maximum number of open connections; further ones wait in the backlog;
     /// 0 is unlimited. Default: `0`.
     pub max_connections: u32,
+    /// `GDD_HTTP2_STREAMS`: maximum number of open requests and streams on one HTTP/2 connection;
+    /// at least 1. Default: `4096`.
+    pub http2_streams: u32,
+    /// `GDD_LOAD_SHEDDING`: refuses the excess of a lasting [overload](crate::overload) with a 503.
+    /// Default: `off`.
+    pub load_shedding: bool,
     /// `GDD_MANAGE_ENABLE`: serves the management pages and metrics under `/go-doudou/`.
     /// Default: `off`.
     pub manage_enable: bool,
+    /// `GDD_HEALTH_ENABLE`: serves the health checks under `/go-doudou/health/`, with or without
+    /// the management pages. Default: `on`.
+    pub health_enable: bool,
+    /// `GDD_READY_PATH`: [second path](crate::Server::ready_path) of the readiness check, such as
+    /// `/actuator/health`; empty adds none. Default: unset.
+    pub ready_path: String,
     /// `GDD_MANAGE_USER`: user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`. Default: unset.
     pub manage_user: String,
     /// `GDD_MANAGE_PASS`: password for `/go-doudou/`; without one, only requests from this machine
@@ -151,9 +184,24 @@ pub struct Config {
     /// `GDD_METRICS_BUCKETS`: upper bounds of the response time histogram, in seconds. Default:
     /// `0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10`.
     pub metrics_buckets: Vec<f64>,
+    /// `GDD_RECORD`: [records](crate::Server::record) the last requests and jobs. `None` is `auto`:
+    /// [`Server::run`](crate::Server::run) then records in development with `manage_enable`.
+    /// Default: `auto`.
+    pub record: Option<bool>,
+    /// `GDD_RECORD_LIMIT`: memory for recorded requests and jobs, in bytes; at least 1 MiB.
+    /// Default: `8MiB`.
+    pub record_limit: u64,
     /// `GDD_WEIGHT`: load balancing weight of this node; with 0 it gets requests only if all
     /// weights are 0, unless `GDD_MEM_WEIGHT_INTERVAL` is set. Default: `1`.
     pub weight: u32,
+    /// `GDD_PUBLISHED_PORTS`: ports that the node registers instead of those on which it listens,
+    /// written as for `docker run -p`: `8081:6060,7001:7946`. Default: unset.
+    pub published_ports: String,
+    /// `GDD_PREFER_ZONE`: makes the clients of this process prefer the nodes in `mem_zone`, unless
+    /// they name a zone. It applies once a server has bound or a node has joined with this field
+    /// set. A client that was built before follows the two variables until its list of nodes next
+    /// changes. Default: unset, which is `off`.
+    pub prefer_zone: Option<bool>,
     /// `GDD_MEM_SEED`: nodes to contact in order to join the cluster, on port 56199 by default;
     /// with none, this node waits to be contacted. Default: unset.
     pub mem_seed: Vec<String>,
@@ -253,6 +301,9 @@ pub struct Config {
     /// `GDD_ETCD_LEASE`: time to live of a node's registration in etcd, in whole seconds. Default:
     /// `5s`.
     pub etcd_lease: Duration,
+    /// `GDD_ETCD_FORMAT`: layout of the keys and values in etcd, for `Etcd::from_config`. Default:
+    /// `doudou`.
+    pub etcd_format: EtcdFormat,
     /// `GDD_OUTPUT`: directory in which clients save downloads; empty means the working directory.
     /// Once a server has started with this field, [`Download::save`](crate::Download::save) uses it
     /// unless the variable is set. Default: unset.
@@ -263,8 +314,7 @@ impl fmt::Debug for Config {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("Config");
         for variable in VARIABLES {
-            let Some(field) = variable.field else { continue };
-            let (name, value) = field(self);
+            let (name, value) = (variable.field)(self);
             let is_secret =
                 (variable.show)(self).is_none_or(|text| secret::may_hold_a_secret(&text));
             fields.field(name, if is_secret { &"…" } else { value });
@@ -318,8 +368,10 @@ impl Config {
         if wrong.is_empty() { Ok(config) } else { Err(ConfigError::Values(wrong)) }
     }
 
-    /// Checks the rules that involve several settings.
+    /// Checks the fields that a server can't use with every value, and the rules that involve
+    /// several settings.
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
+        self.check_fields(|variable| variable.is_checked)?;
         if self.manage_enable
             && !self.manage_user.is_empty()
             && self.manage_pass.expose().is_empty()
@@ -335,8 +387,13 @@ impl Config {
 
     /// Validates the cluster fields, which a program may have set without parsing them.
     pub(crate) fn check_cluster(&self) -> Result<(), ConfigError> {
+        self.check_fields(|variable| variable.is_of_cluster() || variable.name == "GDD_REGISTER_AS")
+    }
+
+    /// Fails with a list of the selected fields whose values their variables would refuse.
+    fn check_fields(&self, is_selected: fn(&Variable) -> bool) -> Result<(), ConfigError> {
         let mut wrong = Vec::new();
-        for variable in VARIABLES.iter().filter(|variable| variable.is_of_cluster()) {
+        for variable in VARIABLES.iter().filter(|variable| is_selected(variable)) {
             // Only a secret isn't shown, and the key is the only secret among these variables.
             let shown = (variable.show)(self);
             let value = shown.unwrap_or_else(|| self.mem_secret_key.expose().to_owned());
@@ -345,6 +402,11 @@ impl Config {
             }
         }
         if wrong.is_empty() { Ok(()) } else { Err(ConfigError::Values(wrong)) }
+    }
+
+    /// Returns the only name under which clients find the service, if it has one.
+    pub(crate) fn only_name(&self) -> Option<&str> {
+        self.register_as.as_deref().filter(|name| !name.is_empty())
     }
 
     /// The variables with their accepted forms, defaults and meanings, as a Markdown table.

@@ -13,15 +13,15 @@ pub(crate) use doudou_text::{parse_duration as duration, parse_size as size};
 use tracing::Level;
 
 use super::{LogFormat, MemProfile, Mode, Network};
-use doudou_cluster::{OnConflict, Plaintext, Seed};
+use doudou_cluster::{EtcdFormat, OnConflict, Plaintext, Seed};
 
 /// Parses a switch, or `auto` as `Some(None)`.
 pub(super) fn switch_or_auto(text: &str) -> Option<Option<bool>> {
     if text.eq_ignore_ascii_case("auto") { Some(None) } else { switch(text).map(Some) }
 }
 
-pub(super) fn record_limit(text: &str) -> Option<usize> {
-    size(text).filter(|bytes| *bytes >= 1 << 20)?.try_into().ok()
+pub(super) fn record_limit(text: &str) -> Option<u64> {
+    size(text).filter(|bytes| *bytes >= 1 << 20)
 }
 
 pub(super) fn switch(text: &str) -> Option<bool> {
@@ -63,16 +63,17 @@ pub(super) fn public_url(text: &str) -> Option<http::Uri> {
 }
 
 /// Parses a path that every client sends as it is. A trailing slash stays, because a probe sends it.
+/// An empty text stands for no path.
 pub(super) fn probe_path(text: &str) -> Option<String> {
     let without_slash = text.strip_suffix('/').unwrap_or(text);
-    let is_valid = !without_slash.is_empty() && is_root_path(without_slash);
+    let is_valid = text.is_empty() || (!without_slash.is_empty() && is_root_path(without_slash));
     if is_valid { Some(text.to_owned()) } else { None }
 }
 
-pub(super) fn is_go_doudou(text: &str) -> Option<bool> {
+pub(super) fn etcd_format(text: &str) -> Option<EtcdFormat> {
     match text.to_ascii_lowercase().as_str() {
-        "doudou" => Some(false),
-        "go-doudou" => Some(true),
+        "doudou" => Some(EtcdFormat::Doudou),
+        "go-doudou" => Some(EtcdFormat::GoDoudou),
         _ => None,
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tracing::Level;
 
-use super::{Config, parse, var};
+use super::{Config, ConfigError, parse, var};
 
 /// Whether the program has called `Registry::join`, which uses the cluster settings in any mode.
 pub(crate) static USES_CLUSTER: AtomicBool = AtomicBool::new(false);
@@ -20,6 +20,9 @@ pub(crate) static USES_ETCD: AtomicBool = AtomicBool::new(false);
 
 /// [`Config::output`] of the last server that started with one.
 static OUTPUT: Mutex<PathBuf> = Mutex::new(PathBuf::new());
+
+/// The zone that clients prefer, from the last node that started with [`Config::prefer_zone`] set.
+static ZONE: Mutex<Option<String>> = Mutex::new(None);
 
 /// Returns the trimmed value of a variable, unless it is empty.
 pub(crate) fn non_empty(name: &str) -> Option<String> {
@@ -34,7 +37,51 @@ pub(crate) fn output() -> PathBuf {
     }
 }
 
+/// Returns the value of a variable that is a switch; `None` if it is unset or invalid.
+pub(crate) fn switch(name: &str) -> Option<bool> {
+    parse::switch(&non_empty(name)?)
+}
+
+/// Returns the zone that [`Config::publish_zone`] has published. An empty one means no preference.
+#[cfg(feature = "client")]
+pub(crate) fn published_zone() -> Option<String> {
+    ZONE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
 impl Config {
+    /// Makes the field `prefer_zone`, if it is set, apply to the clients of the process.
+    pub(crate) fn publish_zone(&self) {
+        let Some(is_preferred) = self.prefer_zone else { return };
+        let zone = if is_preferred { self.mem_zone.clone() } else { String::new() };
+        *ZONE.lock().unwrap_or_else(PoisonError::into_inner) = Some(zone);
+    }
+
+    /// Returns whether a server records requests. An embedded one does so only if `record` is on.
+    ///
+    /// Fails if it would record by default although `GDD_RECORD` is off, because records hold
+    /// users' data.
+    pub(crate) fn records(&self, owns_process: bool) -> Result<bool, ConfigError> {
+        if let Some(records) = self.record {
+            return Ok(records);
+        }
+        let is_development = doudou_text::dotenv::is_development(&self.env);
+        let records = owns_process && self.manage_enable && is_development;
+        if records && switch("GDD_RECORD") == Some(false) {
+            return Err(ConfigError::Ignored { name: "GDD_RECORD" });
+        }
+        Ok(records)
+    }
+
+    /// Fails if `GDD_REGISTER_AS` is set and its field isn't. A server that was meant to stay apart
+    /// would then get the calls for its usual names.
+    pub(crate) fn check_registered_name(&self) -> Result<(), ConfigError> {
+        let name = "GDD_REGISTER_AS";
+        if self.register_as.is_none() && non_empty(name).is_some() {
+            return Err(ConfigError::Ignored { name });
+        }
+        Ok(())
+    }
+
     /// Makes the field `output`, if it is set, the process-wide default directory for downloads.
     pub(crate) fn publish_output(&self) {
         if !self.output.as_os_str().is_empty() {

@@ -6,15 +6,12 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use doudou_cluster::OnConflict;
+use doudou_cluster::{EtcdFormat, OnConflict};
 use doudou_text::secret::{NAMES, is_among};
 use tracing::Level;
 
 use super::secret::may_hold_a_secret;
-use super::{
-    Config, LogFormat, MemProfile, Mode, Network, Overrides, Secret, VARIABLES, Variable, dotenv,
-    parse,
-};
+use super::{Config, LogFormat, MemProfile, Mode, Network, Secret, VARIABLES, Variable, dotenv};
 use crate::path::RootPath;
 
 /// A variable with its effective value.
@@ -59,16 +56,8 @@ impl Origin {
 }
 
 /// Every variable with its value, in the order of the documentation.
-pub(crate) fn settings(config: &Config, overrides: &Overrides) -> Vec<Setting> {
-    let process = |name: &str| env::var(name).ok();
-    let mut settings = settings_from(config, process, dotenv::var);
-    for setting in &mut settings {
-        if let Some(value) = overrides.get(setting.name) {
-            setting.value = Some(value.to_owned());
-            setting.origin = Origin::Program;
-        }
-    }
-    settings
+pub(crate) fn settings(config: &Config) -> Vec<Setting> {
+    settings_from(config, |name| env::var(name).ok(), dotenv::var)
 }
 
 /// Returns the service's own settings, those of its database, and then those of the server.
@@ -110,18 +99,18 @@ pub(crate) fn changed_variables(config: &Config) -> impl Iterator<Item = &'stati
 
 /// Returns warnings about variables that the program overrides, that have surrounding spaces, or
 /// that let secrets into the log.
-pub(crate) fn value_warnings(
-    config: &Config,
-    overrides: &Overrides,
-) -> impl Iterator<Item = String> {
-    let warnings = VARIABLES.iter().filter_map(|variable| {
-        let text = dotenv::var(variable.name)?;
-        match overrides.get(variable.name) {
-            Some(program_value) => override_warning(variable.name, text.trim(), program_value),
-            None => value_warning(variable, &text, config),
-        }
-    });
-    warnings.chain(redaction_warning(&config.log_redact))
+pub(crate) fn value_warnings(config: &Config) -> impl Iterator<Item = String> {
+    let spaces = VARIABLES
+        .iter()
+        .filter_map(|variable| space_warning(variable, &dotenv::var(variable.name)?, config));
+    override_warnings(config).chain(spaces).chain(redaction_warning(&config.log_redact))
+}
+
+/// Returns a warning for each variable that is set, but has another value in `config`.
+pub(crate) fn override_warnings(config: &Config) -> impl Iterator<Item = String> {
+    VARIABLES
+        .iter()
+        .filter_map(|variable| override_warning(variable, &dotenv::var(variable.name)?, config))
 }
 
 /// Warns if `listed` misses a default name. Users who set one name usually mean to add it.
@@ -137,37 +126,23 @@ fn redaction_warning(listed: &[String]) -> Option<String> {
     ))
 }
 
-/// Warns if the program's value for a variable without a field differs from the variable's `text`.
-fn override_warning(name: &str, text: &str, program_value: &str) -> Option<String> {
-    if text.is_empty() || text == program_value {
+/// Warns if a variable's `text` applies with its surrounding spaces, as that of a password does.
+fn space_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
+    let text = variable.trim(text);
+    if text == text.trim() || !is_unchanged_by(variable, text, config) {
         return None;
     }
-    // A switch has several spellings, such as `on` and `true`.
-    let switch = parse::switch(text);
-    if switch.is_some() && switch == parse::switch(program_value) {
-        return None;
-    }
-    Some(overridden(name))
+    Some(format!("{} starts or ends with spaces, which are kept", variable.name))
 }
 
-fn overridden(name: &str) -> String {
-    format!("{name} has no effect: the program sets another value")
-}
-
-/// Warns if a variable's `text` differs from its value in `config`, or has surrounding spaces.
-fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
+/// Warns if a variable's `text` differs from its value in `config`.
+fn override_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
     let name = variable.name;
     let text = variable.trim(text);
-    let shown = (variable.show)(config).unwrap_or_default();
-
     if text.is_empty() || is_unchanged_by(variable, text, config) {
-        if text == text.trim() {
-            return None;
-        }
-        return Some(format!(
-            "{name} starts or ends with spaces, which are kept (earlier versions removed them)"
-        ));
+        return None;
     }
+    let shown = (variable.show)(config).unwrap_or_default();
 
     // This variable takes precedence over its field; see `process::output`.
     if name == "GDD_OUTPUT" {
@@ -177,10 +152,21 @@ fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<Str
         return Some(format!("`Config::output` has no effect: {name} overrides it"));
     }
 
+    // Clients read this variable themselves while its field is unset; see `client::zone`.
+    if name == "GDD_PREFER_ZONE" && config.prefer_zone.is_none() {
+        return None;
+    }
+
     // A program may add items to a list.
     let keeps_all_items =
         text.split(',').all(|item| shown.split(',').any(|shown_item| shown_item == item.trim()));
-    if keeps_all_items { None } else { Some(overridden(name)) }
+    if keeps_all_items {
+        return None;
+    }
+    Some(format!(
+        "{name} has no effect: the program sets another value, or its `Config` isn't from \
+         `Config::from_env()`"
+    ))
 }
 
 /// Returns every setting with its value and source. `process` looks a variable up in the
@@ -305,6 +291,12 @@ impl Show for OnConflict {
     }
 }
 
+impl Show for EtcdFormat {
+    fn show(&self) -> Option<String> {
+        Some(self.name().to_owned())
+    }
+}
+
 /// `None` is shown as an empty string.
 impl<T: Show> Show for Option<T> {
     fn show(&self) -> Option<String> {
@@ -354,6 +346,7 @@ fn list(items: &[impl Display]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::parse;
 
     fn of<'a>(settings: &'a [Setting], name: &str) -> (Option<&'a str>, Origin) {
         let setting = settings.iter().find(|setting| setting.name == name).unwrap();
@@ -403,15 +396,14 @@ mod tests {
             ("GDD_OUTPUT", "b", "`Config::output` has no effect"),
             ("GDD_IDLE_TIMEOUT", " 1m ", ""),
             ("GDD_LOG_REDACT", "token, cookie", ""),
+            ("GDD_LOAD_SHEDDING", "on", "GDD_LOAD_SHEDDING has no effect"),
+            ("GDD_HEALTH_ENABLE", "true", ""),
+            ("GDD_CORS_ORIGINS", "*", "GDD_CORS_ORIGINS has no effect"),
+            ("GDD_CORS_ORIGINS", "", ""),
         ] {
             let variable = VARIABLES.iter().find(|variable| variable.name == name).unwrap();
-            let warning = value_warning(variable, text, &config).unwrap_or_default();
+            let warning = override_warning(variable, text, &config).unwrap_or_default();
             assert_eq!(warning.split(": ").next(), Some(expected));
-        }
-        for (text, own, warns) in
-            [("on", "off", true), ("true", "on", false), ("*", "", true), ("", "*", false)]
-        {
-            assert_eq!(override_warning("GDD_X", text, own).is_some(), warns, "{text}");
         }
     }
 
@@ -421,11 +413,12 @@ mod tests {
             manage_pass: "hunter2".into(),
             mem_seed: vec!["http://a:hunter2@b/c".to_owned()],
             tls_key: "-----BEGIN PRIVATE KEY-----\nhunter2".into(),
+            mcp_url: "https://a:hunter2@b/mcp".to_owned(),
             ..Config::default()
         };
-        let settings = settings(&config, &Overrides::default());
-        assert!(!format!("{settings:?}").contains("hunter2"));
-        for name in ["GDD_MANAGE_PASS", "GDD_MEM_SEED", "GDD_TLS_KEY"] {
+        let settings = settings(&config);
+        assert!(!format!("{settings:?}{config:?}").contains("hunter2"));
+        for name in ["GDD_MANAGE_PASS", "GDD_MEM_SEED", "GDD_TLS_KEY", "GDD_MCP_URL"] {
             assert_eq!(of(&settings, name), (None, Origin::Program), "{name}");
         }
         let empty = settings_from(&Config::default(), |_| None, |_| None);

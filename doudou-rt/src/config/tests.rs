@@ -133,6 +133,25 @@ fn cluster_settings_set_in_code_are_validated() {
 }
 
 #[test]
+fn server_settings_set_in_code_are_validated() {
+    let config = Config {
+        register_as: Some("stock,sandbox".to_owned()),
+        mcp_url: "https://a:hunter2@b/mcp".to_owned(),
+        mcp_limit: 1023,
+        job_lease: Duration::ZERO,
+        http2_streams: 0,
+        ready_path: "health".to_owned(),
+        record_limit: 1024,
+        published_ports: "8081".to_owned(),
+        ..Config::default()
+    };
+    let error = config.check().unwrap_err().to_string();
+    assert_eq!(error.lines().count(), 8, "{error}");
+    assert!(!error.contains("hunter2"), "{error}");
+    assert!(config.check_cluster().unwrap_err().to_string().starts_with("GDD_REGISTER_AS"));
+}
+
+#[test]
 fn the_password_is_not_shown() {
     let config = read(&[("GDD_MANAGE_PASS", "hunter2")]).unwrap();
     assert_eq!(config.manage_pass.expose(), "hunter2");

@@ -1,13 +1,11 @@
 //! The table of variables, from which parsing, documentation, error messages and defaults are
 //! derived.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use super::setting::Show;
-use super::{Config, headers, origin, parse, process};
+use super::{Config, headers, origin, parse};
 use crate::path::root;
 
 /// A variable that the runtime reads.
@@ -26,39 +24,21 @@ pub struct Variable {
     pub(super) is_secret: bool,
     /// Whether an empty value differs from an unset one.
     pub(super) empty_is_a_value: bool,
+    /// Whether a server checks the field at startup, because a program may have set it to a value
+    /// that `set` refuses.
+    pub(super) is_checked: bool,
     /// Parses and stores a value; `None` if it is invalid.
     pub(super) set: fn(&mut Config, &str) -> Option<()>,
     /// Formats the value as `set` accepts it; `None` for a secret.
     pub(super) show: fn(&Config) -> Option<String>,
-    /// Accessor for the variable's field in [`Config`]; `None` if it has no field.
-    pub(super) field: Option<Field>,
+    /// Accessor for the variable's field in [`Config`].
+    pub(super) field: Field,
 }
 
 /// Returns the name and value of a field.
 type Field = fn(&Config) -> (&'static str, &dyn Debug);
 
 impl Variable {
-    const fn new(
-        name: &'static str,
-        accepts: &'static str,
-        default: &'static str,
-        doc: &'static str,
-    ) -> Self {
-        let is_secret = false;
-        let empty_is_a_value = false;
-        Self {
-            name,
-            accepts,
-            default,
-            doc,
-            is_secret,
-            empty_is_a_value,
-            set: |_, _| None,
-            show: |_| None,
-            field: None,
-        }
-    }
-
     /// Removes the whitespace around a value. Free text, such as a password, loses only line ends,
     /// which a secret made from a file often has. A blank value is empty.
     pub(super) fn trim<'a>(&self, value: &'a str) -> &'a str {
@@ -88,49 +68,34 @@ const SIZE: &str = "a size like `10MiB`: a whole number of B, KiB, MiB, GiB, kB,
 const FOLDER: &str = "a folder";
 const NAMES: &str = "names like `password,token`, with no empty item";
 
-/// A variable without a field in [`Config`]. It is read where it is used, for a server through
-/// [`Overrides`](super::Overrides).
-pub(crate) struct Fieldless<T> {
-    pub(crate) name: &'static str,
-    pub(super) default: &'static str,
-    pub(super) parse: fn(&str) -> Option<T>,
-}
-
 /// Declares the variables, and derives [`VARIABLES`] and the default of [`Config`].
 ///
-/// An entry in parentheses has a field. One in brackets becomes a [`Fieldless`] constant. A new
-/// variable must be of that kind, because a new field would break the programs that list all fields.
-///
-/// An entry in parentheses may end with `key: value`, which overrides that field of [`Variable`].
+/// An entry may end with `key: value`, which overrides that field of [`Variable`].
 macro_rules! variables {
     ($(
         ($name:literal, $accepts:expr, $default:literal, $field:ident = $parse:expr, $doc:literal
             $(, $key:ident: $value:expr)?),
-        $([$own_name:literal, $own_accepts:expr, $own_default:literal,
-            $constant:ident: $type:ty = $own_parse:expr, $own_doc:literal],)*
     )*) => {
-        $($(pub(crate) const $constant: Fieldless<$type> =
-            Fieldless { name: $own_name, default: $own_default, parse: $own_parse };)*)*
-
         /// Every `GDD_*` variable that the runtime reads, in the order of the documentation.
         pub const VARIABLES: &[Variable] = &[$(
             Variable {
                 $($key: $value,)?
                 ..Variable {
+                    name: $name,
+                    accepts: $accepts,
+                    default: $default,
+                    doc: $doc,
+                    is_secret: false,
+                    empty_is_a_value: false,
+                    is_checked: false,
                     set: |config, value| {
                         config.$field = $parse(value)?;
                         Some(())
                     },
                     show: |config| config.$field.show(),
-                    field: Some(|config| (stringify!($field), &config.$field)),
-                    ..Variable::new($name, $accepts, $default, $doc)
+                    field: |config| (stringify!($field), &config.$field),
                 }
             },
-            $(Variable {
-                set: |_, value| ($constant.parse)(value).map(drop),
-                show: |_| process::non_empty($own_name).or_else(|| text($own_default)),
-                ..Variable::new($own_name, $own_accepts, $own_default, $own_doc)
-            },)*
         )*];
 
         impl Default for Config {
@@ -156,8 +121,9 @@ variables! {
         "`mono` runs standalone, `micro` joins a cluster"),
     ("GDD_SERVICE_NAME", LABEL, "", service_name = text,
         "name of the service on the management pages; clients find it under this name and also under the names of its traits"),
-    ["GDD_REGISTER_AS", "a name of at most 255 ASCII letters, digits, `-`, `_` and `.`", "", REGISTER_AS: Option<String> = |value| parse::optional(value, parse::registered_name),
-        "the only name under which clients find the service; it replaces the names of its traits and `GDD_SERVICE_NAME`"],
+    ("GDD_REGISTER_AS", "a name of at most 255 ASCII letters, digits, `-`, `_` and `.`", "", register_as = |value: &str| parse::optional(value, parse::registered_name),
+        "the only name under which clients find the service; it replaces the names of its traits and `GDD_SERVICE_NAME`",
+        is_checked: true),
     ("GDD_BANNER", SWITCH, "on", banner = parse::switch,
         "prints a banner and the routes at startup (on by default, unlike go-doudou)"),
     ("GDD_BANNER_TEXT", TEXT, "doudou", banner_text = text,
@@ -184,16 +150,18 @@ variables! {
         "prefix of all paths, including `/go-doudou/`; with `/api`, the route `/users` is served at `/api/users`"),
     ("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
         "proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted"),
-    ["GDD_PROPAGATE_HEADERS", "header names like `sw8,baggage`, without wildcards, credentials, headers of one connection or message, and those that doudou sets, such as `traceparent`", "", PROPAGATE_HEADERS: Vec<http::HeaderName> = headers::propagated,
-        "headers of a request that its calls pass on to the services that discovery finds"],
-    ["GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", CORS_ORIGINS: Option<origin::Origins> = |value| parse::optional(value, origin::origins),
-        "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"],
-    ["GDD_CORS_CREDENTIALS", SWITCH, "off", CORS_CREDENTIALS: bool = parse::switch,
-        "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"],
-    ["GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", MCP_URL: Option<http::Uri> = |value| parse::optional(value, parse::public_url),
-        "public URL of the tools; lets MCP clients sign in at `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`"],
-    ["GDD_MCP_LIMIT", "a size of at least `1KiB` in whole units, like `4MiB`", "1MiB", MCP_LIMIT: u64 = parse::message_size,
-        "maximum size of an MCP message, and of the result of a tool"],
+    ("GDD_PROPAGATE_HEADERS", "header names like `sw8,baggage`, without wildcards, credentials, headers of one connection or message, and those that doudou sets, such as `traceparent`", "", propagate_headers = |value: &str| headers::propagated(value).and(parse::items(value)),
+        "headers of a request that its calls pass on to the services that discovery finds"),
+    ("GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", cors_origins = |value: &str| origin::origins(value).and(parse::items(value)),
+        "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"),
+    ("GDD_CORS_CREDENTIALS", SWITCH, "off", cors_credentials = parse::switch,
+        "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"),
+    ("GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", mcp_url = |value: &str| parse::optional(value, parse::public_url).and(text(value)),
+        "public URL of the tools; lets MCP clients sign in at `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`",
+        is_checked: true),
+    ("GDD_MCP_LIMIT", "a size of at least `1KiB` in whole units, like `4MiB`", "1MiB", mcp_limit = parse::message_size,
+        "maximum size of an MCP message, and of the result of a tool",
+        is_checked: true),
     ("GDD_TLS_CERT", "a file", "", tls_cert = path,
         "PEM file with the certificate chain; enables HTTPS together with `GDD_TLS_KEY`; SIGHUP reloads both"),
     ("GDD_TLS_KEY", "a file", "", tls_key = path,
@@ -204,8 +172,9 @@ variables! {
         "time during which a stopping server fails readiness but still accepts connections"),
     ("GDD_GRACE_TIMEOUT", DURATION, "15s", grace_timeout = parse::duration,
         "maximum time for open requests and running jobs to finish at shutdown; 0 does not wait"),
-    ["GDD_JOB_LEASE", "a duration from `1s` to `24h`", "30s", JOB_LEASE: Duration = parse::lease,
-        "time after which the running jobs of a silent process are taken over"],
+    ("GDD_JOB_LEASE", "a duration from `1s` to `24h`", "30s", job_lease = parse::lease,
+        "time after which the running jobs of a silent process are taken over",
+        is_checked: true),
     ("GDD_READ_TIMEOUT", DURATION, "15s", read_timeout = parse::duration,
         "maximum time for a request head, and maximum pause in its body; 0 disables it"),
     ("GDD_WRITE_TIMEOUT", DURATION, "15s", write_timeout = parse::duration,
@@ -218,16 +187,18 @@ variables! {
         "maximum size of a request head, in bytes; more than 100 HTTP/1 headers need a value above the default"),
     ("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
         "maximum number of open connections; further ones wait in the backlog; 0 is unlimited"),
-    ["GDD_HTTP2_STREAMS", POSITIVE, "4096", HTTP2_STREAMS: u32 = parse::count,
-        "maximum number of open requests and streams on one HTTP/2 connection; further ones wait in the client"],
-    ["GDD_LOAD_SHEDDING", SWITCH, "off", LOAD_SHEDDING: bool = parse::switch,
-        "refuses the excess of a lasting overload with a 503; new projects have it on"],
+    ("GDD_HTTP2_STREAMS", POSITIVE, "4096", http2_streams = parse::count,
+        "maximum number of open requests and streams on one HTTP/2 connection; further ones wait in the client",
+        is_checked: true),
+    ("GDD_LOAD_SHEDDING", SWITCH, "off", load_shedding = parse::switch,
+        "refuses the excess of a lasting overload with a 503; new projects have it on"),
     ("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
         "serves the management pages and metrics under `/go-doudou/`"),
-    ["GDD_HEALTH_ENABLE", SWITCH, "on", HEALTH_ENABLE: bool = parse::switch,
-        "serves the health checks under `/go-doudou/health/`, with or without the management pages"],
-    ["GDD_READY_PATH", "a path like `/actuator/health`, outside `/go-doudou`, without parameters", "", READY_PATH: Option<String> = |value| parse::optional(value, parse::probe_path),
-        "second path of the readiness check, which answers as Spring Boot's does"],
+    ("GDD_HEALTH_ENABLE", SWITCH, "on", health_enable = parse::switch,
+        "serves the health checks under `/go-doudou/health/`, with or without the management pages"),
+    ("GDD_READY_PATH", "a path like `/actuator/health`, outside `/go-doudou`, without parameters", "", ready_path = parse::probe_path,
+        "second path of the readiness check, which answers as Spring Boot's does",
+        is_checked: true),
     ("GDD_MANAGE_USER", TEXT, "", manage_user = text,
         "user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`"),
     ("GDD_MANAGE_PASS", TEXT, "", manage_pass = |value: &str| Some(value.into()),
@@ -237,16 +208,19 @@ variables! {
         "separate port for `/go-doudou/`; 0 picks a free port and logs it; unset uses the service's port"),
     ("GDD_METRICS_BUCKETS", "increasing numbers of seconds above 0, like `0.01,0.1,1`", "0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10", metrics_buckets = parse::buckets,
         "upper bounds of the response time histogram, in seconds"),
-    ["GDD_RECORD", "`on`, `off` or `auto`", "auto", RECORD: Option<bool> = parse::switch_or_auto,
-        "records the last requests and jobs for `/go-doudou/requests`; `auto` is on in development with `GDD_MANAGE_ENABLE=on`"],
-    ["GDD_RECORD_LIMIT", "a size of at least `1MiB` in whole units, like `64MiB`", "8MiB", RECORD_LIMIT: usize = parse::record_limit,
-        "memory for recorded requests and jobs"],
+    ("GDD_RECORD", "`on`, `off` or `auto`", "auto", record = parse::switch_or_auto,
+        "records the last requests and jobs for `/go-doudou/requests`; `auto` is on in development with `GDD_MANAGE_ENABLE=on`",
+        show: |config| config.record.map_or_else(|| text("auto"), |is_on| is_on.show())),
+    ("GDD_RECORD_LIMIT", "a size of at least `1MiB` in whole units, like `64MiB`", "8MiB", record_limit = parse::record_limit,
+        "memory for recorded requests and jobs",
+        is_checked: true),
     ("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
         "load balancing weight of this node; with 0 it gets requests only as a fallback, unless `GDD_MEM_WEIGHT_INTERVAL` is set"),
-    ["GDD_PUBLISHED_PORTS", "pairs like `8081:6060,7001:7946`, each `PUBLISHED:LISTENING`, with no port in two different pairs", "", PUBLISHED_PORTS: BTreeMap<u16, u16> = parse::published_ports,
-        "ports that the node registers instead of `GDD_PORT`, `GDD_MANAGE_PORT` and `GDD_MEM_PORT`, written as for `docker run -p`"],
-    ["GDD_PREFER_ZONE", SWITCH, "off", PREFER_ZONE: bool = parse::switch,
-        "makes the clients of this process prefer the nodes in `GDD_MEM_ZONE`; new projects have it on"],
+    ("GDD_PUBLISHED_PORTS", "pairs like `8081:6060,7001:7946`, each `PUBLISHED:LISTENING`, with no port in two different pairs", "", published_ports = |value: &str| parse::published_ports(value).and(text(value)),
+        "ports that the node registers instead of `GDD_PORT`, `GDD_MANAGE_PORT` and `GDD_MEM_PORT`, written as for `docker run -p`",
+        is_checked: true),
+    ("GDD_PREFER_ZONE", SWITCH, "", prefer_zone = |value: &str| parse::optional(value, parse::switch),
+        "makes the clients of this process prefer the nodes in `GDD_MEM_ZONE`; unset is `off`, with a warning if the node has a zone; new projects have it on"),
     ("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`, with no empty item", "", mem_seed = parse::seeds,
         "nodes to contact in order to join the cluster, on port 56199 by default; with none, this node waits to be contacted"),
     ("GDD_MEM_NAME", "a text of at most 63 bytes without control characters", "", mem_name = parse::node_name,
@@ -317,8 +291,8 @@ variables! {
         is_secret: true),
     ("GDD_ETCD_LEASE", POSITIVE_DURATION, "5s", etcd_lease = parse::positive_duration,
         "time to live of a node's registration in etcd, in whole seconds"),
-    ["GDD_ETCD_FORMAT", "`doudou` or `go-doudou`", "doudou", ETCD_FORMAT: bool = parse::is_go_doudou,
-        "layout of the keys and values in etcd; `go-doudou` shares them with go-doudou 2"],
+    ("GDD_ETCD_FORMAT", "`doudou` or `go-doudou`", "doudou", etcd_format = parse::etcd_format,
+        "layout of the keys and values in etcd; `go-doudou` shares them with go-doudou 2"),
     ("GDD_OUTPUT", FOLDER, "", output = path,
         "directory in which clients save downloads; empty means the working directory"),
 }

@@ -4,22 +4,21 @@ use std::sync::Arc;
 
 use http::{HeaderMap, HeaderName};
 
-use crate::config::variables::PROPAGATE_HEADERS;
-use crate::config::{ConfigError, Overrides, WrongValue};
+use crate::config::{Config, ConfigError, WrongValue};
 use crate::{KeyPlace, Route, Scheme};
 
 /// Reads the setting, and refuses a header in which one of the routes takes a credential.
 pub(crate) fn names(
-    overrides: &Overrides,
+    config: &Config,
     routes: impl Iterator<Item = &'static Route>,
 ) -> Result<Box<[HeaderName]>, ConfigError> {
-    let names = overrides.read(&PROPAGATE_HEADERS)?;
+    let names = config.propagated_headers()?;
     for scheme in routes.flat_map(|route| route.security) {
         if let Scheme::ApiKey { place: KeyPlace::Header, name: key } = scheme
             && names.iter().any(|name| name == key)
         {
             return Err(ConfigError::Values(vec![WrongValue {
-                name: PROPAGATE_HEADERS.name,
+                name: "GDD_PROPAGATE_HEADERS",
                 value: names.join(","),
                 accepts: "a list without the header that `#[security]` names as a credential",
             }]));

@@ -7,8 +7,7 @@ use http::Method;
 use http::request::Parts;
 
 use super::{Health, JOBS, Manage, json_response, method_not_allowed, not_found, protect};
-use crate::config::variables::READY_PATH;
-use crate::config::{ConfigError, Overrides, WrongValue};
+use crate::config::{Config, ConfigError, WrongValue};
 use crate::{Response, Route};
 
 const LIVE: &str = "/go-doudou/health/live";
@@ -25,11 +24,14 @@ pub(crate) struct Endpoints {
 impl Endpoints {
     /// Reads `GDD_READY_PATH`. Fails if the path would hide a route, or couldn't be served.
     pub(crate) fn ready_path(
-        overrides: &Overrides,
+        config: &Config,
         mut routes: impl Iterator<Item = &'static Route>,
         serves_health: bool,
     ) -> Result<Option<String>, ConfigError> {
-        let Some(path) = overrides.read(&READY_PATH)? else { return Ok(None) };
+        let path = config.ready_path.clone();
+        if path.is_empty() {
+            return Ok(None);
+        }
         let accepts = if !serves_health {
             "unset while the server's health checks are off"
         } else if routes.any(|route| route.path == path) {
@@ -37,7 +39,7 @@ impl Endpoints {
         } else {
             return Ok(Some(path));
         };
-        Err(ConfigError::Values(vec![WrongValue { name: READY_PATH.name, value: path, accepts }]))
+        Err(ConfigError::Values(vec![WrongValue { name: "GDD_READY_PATH", value: path, accepts }]))
     }
 
     fn is_ready_path(&self, path: &str) -> bool {

@@ -140,14 +140,13 @@ impl Manage {
     /// Creates the pages for the services at `address`. `registry` is set in a cluster.
     pub(crate) fn new(
         config: &Config,
-        overrides: &config::Overrides,
         services: &[Description],
         address: SocketAddr,
         metrics: Arc<Metrics>,
         health: Arc<Health>,
         registry: Option<Registry>,
     ) -> Self {
-        let service = crate::registry::service_name(config, overrides, services);
+        let service = crate::registry::service_name(config, services);
         Self {
             access: Access::new(&config.manage_user, config.manage_pass.expose()),
             root: config.route_root_path.clone(),
@@ -159,13 +158,13 @@ impl Manage {
                 config.manage_port.is_some(),
             ),
             try_out: TryOut::new(services, config.manage_port.is_some()),
-            settings: config::settings(config, overrides),
+            settings: config::settings(config),
             node: Node::new(config, service, services, address),
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
             watch: None,
             metrics,
             health,
-            serves_health: overrides.read(&config::variables::HEALTH_ENABLE).unwrap_or(true),
+            serves_health: config.health_enable,
             #[cfg(feature = "jobs")]
             queues: Vec::new(),
         }

@@ -7,8 +7,6 @@ use doudou_cluster::{Record, ServedService};
 
 use super::Ports;
 use super::node_config::weight;
-use crate::config::Overrides;
-use crate::config::variables::REGISTER_AS;
 use crate::service::version;
 use crate::{Config, Description};
 
@@ -21,19 +19,10 @@ pub(crate) struct About {
     pub(crate) build_time: String,
 }
 
-/// Returns `GDD_REGISTER_AS`. An invalid value has already stopped the server's start.
-fn only_name(overrides: &Overrides) -> Option<String> {
-    overrides.read(&REGISTER_AS).ok().flatten()
-}
-
 /// Returns `GDD_REGISTER_AS` or `GDD_SERVICE_NAME`, or else the names of the services.
-pub(crate) fn service_name(
-    config: &Config,
-    overrides: &Overrides,
-    services: &[Description],
-) -> String {
-    if let Some(name) = only_name(overrides) {
-        return name;
+pub(crate) fn service_name(config: &Config, services: &[Description]) -> String {
+    if let Some(name) = config.only_name() {
+        return name.to_owned();
     }
     if !config.service_name.is_empty() {
         return config.service_name.clone();
@@ -45,19 +34,17 @@ pub(crate) fn service_name(
 /// Builds the record of a node. `services` is empty for a client-only node.
 pub(crate) fn describe(
     config: &Config,
-    overrides: &Overrides,
     node: &NodeConfig,
     services: &[Description],
     ports: Ports,
     about: About,
 ) -> Record {
-    let only_name = only_name(overrides);
     let served = services.iter().map(|service| {
-        ServedService::new(only_name.as_deref().unwrap_or(service.name), &version::of(service))
+        ServedService::new(config.only_name().unwrap_or(service.name), &version::of(service))
     });
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let mut record = Record::default();
-    record.service = service_name(config, overrides, services);
+    record.service = service_name(config, services);
     record.services = served.collect();
     record.services.dedup();
     record.https = !services.is_empty() && !config.tls_cert.as_os_str().is_empty();
@@ -91,7 +78,7 @@ mod tests {
     fn record(config: &Config, services: &[Description]) -> Record {
         let node = super::super::node_config(config, None).unwrap();
         let ports = Ports { service: Some(6060), manage: Some(6061), gossip: None };
-        describe(config, &Overrides::default(), &node, services, ports, About::default())
+        describe(config, &node, services, ports, About::default())
     }
 
     #[test]

@@ -97,7 +97,7 @@ pub use doudou_cluster::discover::{
     OwnEndpoint, Polled, Register, Resolve, Resolved, first_of, union,
 };
 #[cfg(feature = "etcd")]
-pub use doudou_cluster::discover::{EtcdError, EtcdFormat, Registration};
+pub use doudou_cluster::discover::{EtcdError, Registration};
 pub use doudou_cluster::{Endpoint, EndpointState, Endpoints};
 #[cfg(doc)]
 use tokio::sync::watch;

@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use doudou_cluster::discover::{self, Announce, EtcdError, EtcdFormat, OwnEndpoint, Registration};
-use doudou_cluster::{Discover, Endpoint, Endpoints};
+use doudou_cluster::discover::{self, Announce, EtcdError, OwnEndpoint, Registration};
+use doudou_cluster::{Discover, Endpoint, Endpoints, EtcdFormat};
 use tokio::sync::watch;
 
-use crate::config::process::{USES_ETCD, non_empty};
+use crate::config::process::USES_ETCD;
 use crate::config::{Config, Secret};
 
 /// Discovers services in etcd v3, and registers [a server](crate::Server::announce) or [any
@@ -96,8 +96,8 @@ impl Etcd {
         discover::Etcd::new(endpoints).map(Self)
     }
 
-    /// Creates a provider from `GDD_ETCD_ENDPOINTS`, `GDD_ETCD_USER`, `GDD_ETCD_PASS` and
-    /// `GDD_ETCD_LEASE`. `GDD_ETCD_FORMAT` is read from the environment or `.env`.
+    /// Creates a provider from `GDD_ETCD_ENDPOINTS`, `GDD_ETCD_USER`, `GDD_ETCD_PASS`,
+    /// `GDD_ETCD_LEASE` and `GDD_ETCD_FORMAT`.
     ///
     /// # Errors
     ///
@@ -105,10 +105,7 @@ impl Etcd {
     pub fn from_config(config: &Config) -> Result<Self, EtcdError> {
         USES_ETCD.store(true, Relaxed);
         let etcd = discover::Etcd::from_variable("GDD_ETCD_ENDPOINTS", &config.etcd_endpoints)?;
-        let format = non_empty(crate::config::variables::ETCD_FORMAT.name)
-            .map(|text| text.parse())
-            .transpose()?;
-        let etcd = Self(etcd).with_lease(config.etcd_lease).with_format(format.unwrap_or_default());
+        let etcd = Self(etcd).with_lease(config.etcd_lease).with_format(config.etcd_format);
         Ok(match config.etcd_user.as_str() {
             "" => etcd,
             user => etcd.with_user(user, config.etcd_pass.clone()),

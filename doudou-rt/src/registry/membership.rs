@@ -12,7 +12,7 @@ use tokio::sync::{broadcast, watch};
 
 use super::{About, JoinError, Ports, describe, node_config};
 use crate::config::process::USES_CLUSTER;
-use crate::config::{Config, Mode, Overrides};
+use crate::config::{Config, Mode};
 
 /// A node's view of its cluster. Clones share the same state.
 ///
@@ -85,12 +85,12 @@ impl Registry {
         USES_CLUSTER.store(true, Relaxed);
         let mut node =
             node_config(&Config { mode: Mode::Micro, ..config.clone() }, config.host.parse().ok())?;
-        let overrides = Overrides::default();
         // With port 0, the node chooses its port only when it binds.
         let gossip = if config.mem_port == 0 { None } else { Some(config.mem_port) };
-        let ports = Ports { gossip, ..Ports::default() }.published(&overrides)?;
+        let ports = Ports { gossip, ..Ports::default() }.published(config)?;
         node.published_port = ports.gossip;
-        let record = describe(config, &overrides, &node, &[], ports, About::default());
+        let record = describe(config, &node, &[], ports, About::default());
+        config.publish_zone();
         Ok(Membership::start(Node::bind(node, record).await?, Self::new()))
     }
 

@@ -22,10 +22,10 @@ pub use discover::{
     Announce, Discover, Dns, Endpoint, EndpointState, Endpoints, ListError, NameError, StaticList,
 };
 #[cfg(feature = "etcd")]
-pub use discover::{Etcd, EtcdError, EtcdFormat, Registration};
+pub use discover::{Etcd, EtcdError, Registration};
 pub(crate) use doudou_cluster::node::{ClusterMetrics, Node};
 pub use doudou_cluster::{
-    Event, EventKind, Member, MemberState, Members, OnConflict, Record, ServedService,
+    EtcdFormat, Event, EventKind, Member, MemberState, Members, OnConflict, Record, ServedService,
 };
 pub use error::JoinError;
 pub use membership::{Membership, Registry};

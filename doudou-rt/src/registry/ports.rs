@@ -1,8 +1,7 @@
 //! The ports that a node registers, which `GDD_PUBLISHED_PORTS` may replace.
 
 use super::JoinError;
-use crate::config::Overrides;
-use crate::config::variables::PUBLISHED_PORTS;
+use crate::Config;
 
 /// The ports of a node. Each is `None` if the node lacks it, or if it isn't known in advance.
 #[derive(Debug, Clone, Copy, Default)]
@@ -14,8 +13,8 @@ pub(crate) struct Ports {
 
 impl Ports {
     /// Turns the listening ports into those at which other machines reach them.
-    pub(crate) fn published(self, overrides: &Overrides) -> Result<Self, JoinError> {
-        let published = overrides.read(&PUBLISHED_PORTS)?;
+    pub(crate) fn published(self, config: &Config) -> Result<Self, JoinError> {
+        let published = config.port_mapping()?;
         let listening = [self.service, self.manage, self.gossip];
         // This also catches a pair in the wrong order.
         if let Some((inner, outer)) =

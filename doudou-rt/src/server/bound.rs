@@ -35,8 +35,6 @@ use super::worker::cores::Workers;
 use super::worker::ticks::Ticks;
 use super::{Options, ServeError, Stack, worker};
 use crate::Config;
-use crate::config::Overrides;
-use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING, REGISTER_AS};
 use crate::context::propagation;
 use crate::layer::Defaults;
 use crate::manage::{self, Endpoints};
@@ -114,7 +112,6 @@ pub(super) struct Listening {
     /// They must live as long as the server.
     _observers: Observers,
     usage: Usage,
-    overrides: Overrides,
 }
 
 /// The means by which clients find a server.
@@ -138,7 +135,6 @@ struct PipelineParts<'a> {
     timeouts: Box<[Option<Duration>]>,
     propagated: Box<[HeaderName]>,
     ready_path: Option<String>,
-    sheds_load: bool,
     /// Whether a layer, a fallback or a method may read the header with the request's id.
     reads_ids: bool,
 }
@@ -160,7 +156,7 @@ impl PipelineParts<'_> {
         if let Some(records) = &self.observers.records {
             pipeline.record_to(records.recorder.clone());
         }
-        if self.sheds_load {
+        if self.config.load_shedding {
             pipeline.shed_load();
         }
         if !self.reads_ids {
@@ -185,17 +181,12 @@ impl Listening {
         let timeouts = services.timeouts()?;
         let Options { end_guard, defaults, layered, mut hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
-        let overrides = options.overrides;
         #[cfg(feature = "mcp")]
-        let tools = crate::mcp::Endpoint::new(&services.router.tools, &overrides)?;
-        let cors = Cors::new(&overrides)?;
+        let tools = crate::mcp::Endpoint::new(&services.router.tools, &config)?;
+        let cors = Cors::new(&config)?;
         let fallback = options.fallback;
-        let record_limit = overrides.record_limit(&config, options.owns_process)?;
-        let sheds_load = overrides.read(&LOAD_SHEDDING)?;
-        let http2_streams = overrides.read(&HTTP2_STREAMS)?;
-        // Only validated here, because the code that uses this setting ignores an invalid value.
-        overrides.read(&REGISTER_AS)?;
-        let propagated = propagation::names(&overrides, services.routes())?;
+        let keeps_records = config.records(options.owns_process)?;
+        let propagated = propagation::names(&config, services.routes())?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -206,23 +197,23 @@ impl Listening {
             has_checks: !checks.is_empty(),
             has_tools: services.tool_route().is_some(),
             has_fallback: fallback.is_some(),
-            serves_health: overrides.read(&HEALTH_ENABLE)?
-                && (config.manage_enable || !has_own_health),
+            serves_health: config.health_enable && (config.manage_enable || !has_own_health),
         };
-        let ready_path = Endpoints::ready_path(&overrides, services.routes(), usage.serves_health)?;
+        let ready_path = Endpoints::ready_path(&config, services.routes(), usage.serves_health)?;
         #[cfg(feature = "grpc")]
         let rpcs = crate::grpc::endpoint::Endpoint::new(
             &services.router.rpcs,
-            overrides.read(&HEALTH_ENABLE)?,
+            config.health_enable,
             config.body_limit,
         )
         .map_err(ServeError::Grpc)?;
         config.publish_output();
+        config.publish_zone();
 
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
         let mut jobs = options.jobs;
-        jobs.prepare(&config, &overrides).await?;
+        jobs.prepare(&config).await?;
 
         // Open the ports.
         let Sockets { service: listeners, address, manage: manage_listeners } =
@@ -243,19 +234,17 @@ impl Listening {
             Registrations::start(options.announcers, &end_guard.0, metadata.registry.as_ref());
         checks.extend(registrations.check(&config));
         let (cluster, callees) =
-            Cluster::bind(&config, &overrides, descriptions, metadata, address, manage_address)
-                .await?;
+            Cluster::bind(&config, descriptions, metadata, address, manage_address).await?;
 
         // Start the metrics, the health checks and the recording.
         let observed = Observed {
             config: &config,
-            overrides: &overrides,
             services: &services,
             cluster: cluster.as_ref(),
             jobs: &jobs,
             owns_process: options.owns_process,
         };
-        let observers = Observers::start(observed, checks, record_limit)?;
+        let observers = Observers::start(observed, checks, keeps_records)?;
         let Observers { health, records, .. } = &observers;
         end_guard.0.set_health(health);
         hooks.extend(records.as_ref().and_then(Records::export));
@@ -274,15 +263,13 @@ impl Listening {
             timeouts,
             propagated,
             ready_path,
-            sheds_load,
             reads_ids,
         };
         let (manage, service_endpoints) = match manage_listeners {
             Some(listeners) => {
                 // The management port stays reachable when the service is at its limit.
                 let config = Config { max_connections: 0, ..config.clone() };
-                let options =
-                    PortOptions { only_manage: true, http2_streams, ..PortOptions::default() };
+                let options = PortOptions { only_manage: true, ..PortOptions::default() };
                 let shared = Shared::new(
                     config,
                     parts.build(),
@@ -299,7 +286,6 @@ impl Listening {
             cancel_on_disconnect,
             per_core,
             needs_peer: services.need_peer(),
-            http2_streams,
             only_manage: false,
             cors,
             fallback,
@@ -326,7 +312,6 @@ impl Listening {
             discovery: Discovery { cluster, registrations },
             _observers: observers,
             usage,
-            overrides,
         })
     }
 
@@ -348,7 +333,6 @@ impl Listening {
             config: &self.shared.config,
             services: &self.services,
             endpoints: management.manage.as_deref(),
-            overrides: &self.overrides,
             usage: self.usage,
             scheme: self.shared.scheme(),
             addresses: self.listeners.distinct().iter().flat_map(TcpListener::local_addr).collect(),

@@ -10,7 +10,7 @@ use http::HeaderValue;
 use tokio::time::{Instant, sleep};
 
 use super::ServeError;
-use crate::config::{Mode, Overrides};
+use crate::config::Mode;
 use crate::manage::Check;
 use crate::registry::{
     About, ClusterMetrics, JoinError, Membership, Node, Ports, Registry, describe, node_config,
@@ -46,7 +46,6 @@ impl Cluster {
     /// returns the header values with which discovered calls name this server.
     pub(super) async fn bind(
         config: &Config,
-        overrides: &Overrides,
         services: &[Description],
         metadata: NodeMetadata,
         address: SocketAddr,
@@ -56,6 +55,7 @@ impl Cluster {
         if config.mode == Mode::Mono && registry.is_none() {
             return Ok((None, Vec::new()));
         }
+        config.check_registered_name()?;
 
         let mut settings = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
         let manage_port = manage.unwrap_or(address).port();
@@ -65,12 +65,12 @@ impl Cluster {
             // A port that the system picks isn't known yet.
             gossip: if config.mem_port == 0 { None } else { Some(config.mem_port) },
         };
-        let ports = listening.published(overrides)?;
+        let ports = listening.published(config)?;
         settings.published_port = ports.gossip;
 
         let data = data.transpose().map_err(JoinError::Data)?.unwrap_or_default();
         let about = About { data, build_user, build_time };
-        let record = describe(config, overrides, &settings, services, ports, about);
+        let record = describe(config, &settings, services, ports, about);
         let callees = settings.callees(&record).into_iter().map(Into::into).collect();
 
         match config.mode {

@@ -9,8 +9,6 @@ use tokio::task::JoinSet;
 
 use super::ServeError;
 use crate::Config;
-use crate::config::Overrides;
-use crate::config::variables::JOB_LEASE;
 use crate::context::secrets::SecretNames;
 use crate::jobs::Queue;
 
@@ -32,15 +30,9 @@ impl Jobs {
     }
 
     /// Checks the workers and their tables. No job runs yet.
-    pub(super) async fn prepare(
-        &mut self,
-        config: &Config,
-        overrides: &Overrides,
-    ) -> Result<(), ServeError> {
-        for (mut worker, db) in std::mem::take(&mut self.added) {
-            if let Some(lease) = overrides.given(&JOB_LEASE)? {
-                worker = worker.lease(lease);
-            }
+    pub(super) async fn prepare(&mut self, config: &Config) -> Result<(), ServeError> {
+        for (worker, db) in std::mem::take(&mut self.added) {
+            let worker = worker.lease(config.job_lease);
             let names = Arc::new(SecretNames::new(&config.log_redact, &[]));
             let queue = Queue::new(worker, Store::of(&db), &names);
             let running = Running::prepare(queue.worker.clone(), &db).await;

@@ -48,7 +48,6 @@ use stack::fallback::Fallback;
 use stack::handler::Handler;
 
 pub use crate::body::Incoming;
-use crate::config::{Overrides, variables};
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;
@@ -140,6 +139,9 @@ pub struct Server<S> {
     options: Options,
 }
 
+/// A change of one setting by a builder method.
+type ConfigChange = Box<dyn FnOnce(&mut Config) + Send>;
+
 /// Options set through the builder methods.
 struct Options {
     end_guard: EndGuard,
@@ -156,7 +158,8 @@ struct Options {
     cancel_on_disconnect: bool,
     metadata: NodeMetadata,
     announcers: Vec<registration::Announcer>,
-    overrides: Overrides,
+    /// They are applied in order when the server binds.
+    changes: Vec<ConfigChange>,
     /// Whether [`Server::run`] has started the server.
     owns_process: bool,
 }
@@ -176,7 +179,7 @@ impl Options {
             cancel_on_disconnect: false,
             metadata: NodeMetadata::default(),
             announcers: Vec::new(),
-            overrides: Overrides::default(),
+            changes: Vec::new(),
             owns_process: false,
         }
     }
@@ -272,13 +275,20 @@ impl<S> Server<S> {
         self.defaults(Defaults::NOTHING)
     }
 
-    /// Uses these settings instead of those from the environment. Variables without a field in
-    /// [`Config`] still apply, unless [`cors_origins`](Self::cors_origins),
-    /// [`cors_credentials`](Self::cors_credentials) or [`health_checks`](Self::health_checks)
-    /// replaces them.
+    /// Uses these settings instead of those from the environment. The methods that set a single
+    /// setting, such as [`cors_origins`](Self::cors_origins), win over them in any order of calls.
+    ///
+    /// The server warns of each variable that `config` contradicts, and
+    /// [refuses to start](crate::config#overriding-settings-in-code) without the values of two.
     #[must_use]
     pub fn config(mut self, config: Config) -> Self {
         self.config = Some(config);
+        self
+    }
+
+    /// Stores a change until the server binds, so that a later [`config`](Self::config) keeps it.
+    fn change(mut self, change: impl FnOnce(&mut Config) + Send + 'static) -> Self {
+        self.options.changes.push(Box::new(change));
         self
     }
 
@@ -310,10 +320,9 @@ impl<S> Server<S> {
     /// The setting applies to all routes and static files. For a rule that a list can't express,
     /// such as a wildcard for subdomains, use `layer::cors` instead.
     #[must_use]
-    pub fn cors_origins(mut self, origins: impl IntoIterator<Item: Into<String>>) -> Self {
-        let origins: Vec<String> = origins.into_iter().map(Into::into).collect();
-        self.options.overrides.set(&variables::CORS_ORIGINS, origins.join(","));
-        self
+    pub fn cors_origins(self, origins: impl IntoIterator<Item: Into<String>>) -> Self {
+        let origins = origins.into_iter().map(Into::into).collect();
+        self.change(move |config| config.cors_origins = origins)
     }
 
     /// Sets whether the allowed CORS origins may send cookies. Overrides `GDD_CORS_CREDENTIALS`.
@@ -321,9 +330,8 @@ impl<S> Server<S> {
     /// With `true`, startup fails with [`ServeError::Config`] unless the origins are listed by
     /// name.
     #[must_use]
-    pub fn cors_credentials(mut self, allow: bool) -> Self {
-        self.options.overrides.set_switch(&variables::CORS_CREDENTIALS, allow);
-        self
+    pub fn cors_credentials(self, allow: bool) -> Self {
+        self.change(move |config| config.cors_credentials = allow)
     }
 
     /// Sets the public URL of `/mcp`. Overrides `GDD_MCP_URL`. MCP clients then sign in at the
@@ -333,9 +341,9 @@ impl<S> Server<S> {
     /// [`ServeError::Config`].
     #[cfg(feature = "mcp")]
     #[must_use]
-    pub fn mcp_url(mut self, url: impl Into<String>) -> Self {
-        self.options.overrides.set(&variables::MCP_URL, url.into());
-        self
+    pub fn mcp_url(self, url: impl Into<String>) -> Self {
+        let url = url.into();
+        self.change(move |config| config.mcp_url = url)
     }
 
     /// Sets the maximum size of an MCP message and of a tool's result. Overrides `GDD_MCP_LIMIT`.
@@ -343,17 +351,15 @@ impl<S> Server<S> {
     /// With less than 1 KiB, startup fails with [`ServeError::Config`].
     #[cfg(feature = "mcp")]
     #[must_use]
-    pub fn mcp_limit(mut self, bytes: usize) -> Self {
-        self.options.overrides.set(&variables::MCP_LIMIT, bytes.to_string());
-        self
+    pub fn mcp_limit(self, bytes: usize) -> Self {
+        self.change(move |config| config.mcp_limit = bytes as u64)
     }
 
     /// Sets whether the server serves the health checks under `/go-doudou/health/`. Overrides
     /// `GDD_HEALTH_ENABLE`.
     #[must_use]
-    pub fn health_checks(mut self, serve: bool) -> Self {
-        self.options.overrides.set_switch(&variables::HEALTH_ENABLE, serve);
-        self
+    pub fn health_checks(self, serve: bool) -> Self {
+        self.change(move |config| config.health_enable = serve)
     }
 
     /// Serves the readiness check under a second path too, such as `/actuator/health`. Overrides
@@ -366,9 +372,9 @@ impl<S> Server<S> {
     /// Startup fails with [`ServeError::Config`] if a method has this path, or if the health checks
     /// are off.
     #[must_use]
-    pub fn ready_path(mut self, path: impl Into<String>) -> Self {
-        self.options.overrides.set(&variables::READY_PATH, path.into());
-        self
+    pub fn ready_path(self, path: impl Into<String>) -> Self {
+        let path = path.into();
+        self.change(move |config| config.ready_path = path)
     }
 
     /// Names the headers of a request that its calls pass on, such as `sw8` or `baggage`. Overrides
@@ -385,10 +391,9 @@ impl<S> Server<S> {
     ///   `x-forwarded-for`;
     /// - a header that doudou sets, such as `traceparent`, `x-request-id` or `idempotency-key`.
     #[must_use]
-    pub fn propagate_headers(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        let names: Vec<String> = names.into_iter().map(Into::into).collect();
-        self.options.overrides.set(&variables::PROPAGATE_HEADERS, names.join(","));
-        self
+    pub fn propagate_headers(self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let names = names.into_iter().map(Into::into).collect();
+        self.change(move |config| config.propagate_headers = names)
     }
 
     /// Sets the maximum number of concurrent requests and streams on one HTTP/2 connection.
@@ -396,17 +401,15 @@ impl<S> Server<S> {
     ///
     /// With 0, startup fails with [`ServeError::Config`].
     #[must_use]
-    pub fn http2_streams(mut self, count: u32) -> Self {
-        self.options.overrides.set(&variables::HTTP2_STREAMS, count.to_string());
-        self
+    pub fn http2_streams(self, count: u32) -> Self {
+        self.change(move |config| config.http2_streams = count)
     }
 
     /// Turns load shedding on or off. With it, the server rejects excess requests with 503 during a
     /// sustained [overload](crate::overload). Overrides `GDD_LOAD_SHEDDING`. Default: off.
     #[must_use]
-    pub fn load_shedding(mut self, shed: bool) -> Self {
-        self.options.overrides.set_switch(&variables::LOAD_SHEDDING, shed);
-        self
+    pub fn load_shedding(self, shed: bool) -> Self {
+        self.change(move |config| config.load_shedding = shed)
     }
 
     /// Runs a worker for [background jobs](mod@crate::jobs) that are stored in `db`. This method
@@ -428,18 +431,16 @@ impl<S> Server<S> {
     ///
     #[doc = include_str!("record.md")]
     #[must_use]
-    pub fn record(mut self, record: bool) -> Self {
-        self.options.overrides.set_switch(&variables::RECORD, record);
-        self
+    pub fn record(self, record: bool) -> Self {
+        self.change(move |config| config.record = Some(record))
     }
 
     /// Sets the memory limit for recorded requests, in bytes. Overrides `GDD_RECORD_LIMIT`.
     ///
     /// With less than 1 MiB, startup fails with [`ServeError::Config`].
     #[must_use]
-    pub fn record_limit(mut self, bytes: usize) -> Self {
-        self.options.overrides.set(&variables::RECORD_LIMIT, bytes.to_string());
-        self
+    pub fn record_limit(self, bytes: usize) -> Self {
+        self.change(move |config| config.record_limit = bytes as u64)
     }
 
     /// Adds a hook that runs at shutdown after the last response, for example to close a pool.
@@ -525,9 +526,9 @@ impl<S> Server<S> {
     /// With other characters than ASCII letters, digits, `-`, `_` and `.`, startup fails with
     /// [`ServeError::Config`].
     #[must_use]
-    pub fn register_as(mut self, name: impl Into<String>) -> Self {
-        self.options.overrides.set(&variables::REGISTER_AS, name.into());
-        self
+    pub fn register_as(self, name: impl Into<String>) -> Self {
+        let name = name.into();
+        self.change(move |config| config.register_as = Some(name))
     }
 
     /// Registers other ports than those on which the node listens, such as `8081:6060,7001:7946`.
@@ -535,9 +536,9 @@ impl<S> Server<S> {
     ///
     /// Startup fails if a pair is invalid, or if the node doesn't listen on its second port.
     #[must_use]
-    pub fn published_ports(mut self, pairs: impl Into<String>) -> Self {
-        self.options.overrides.set(&variables::PUBLISHED_PORTS, pairs.into());
-        self
+    pub fn published_ports(self, pairs: impl Into<String>) -> Self {
+        let pairs = pairs.into();
+        self.change(move |config| config.published_ports = pairs)
     }
 
     /// Advertises application data as JSON. Other nodes read it from

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use super::ServeError;
 use crate::Config;
-use crate::config::Overrides;
 
 #[derive(Default)]
 pub(super) struct Jobs {}
 
 impl Jobs {
-    pub(super) async fn prepare(&mut self, _: &Config, _: &Overrides) -> Result<(), ServeError> {
+    pub(super) async fn prepare(&mut self, _: &Config) -> Result<(), ServeError> {
         Ok(())
     }
 

@@ -8,7 +8,6 @@ use super::cluster::Cluster;
 use super::jobs::Jobs;
 use super::services::Services;
 use crate::Config;
-use crate::config::Overrides;
 use crate::manage::{self, Check, Failures, Health, Manage, Sources, Watch};
 use crate::metrics::Metrics;
 use crate::recording::{Peers, Records};
@@ -17,7 +16,6 @@ use crate::recording::{Peers, Records};
 #[derive(Clone, Copy)]
 pub(super) struct Observed<'a> {
     pub(super) config: &'a Config,
-    pub(super) overrides: &'a Overrides,
     pub(super) services: &'a Services,
     pub(super) cluster: Option<&'a Cluster>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "there are no queues to show"))]
@@ -39,15 +37,15 @@ pub(super) struct Observers {
 }
 
 impl Observers {
-    /// `record_limit` is `None` if no requests are recorded for the management pages.
+    /// `keeps_records` is whether requests are recorded for the management pages.
     pub(super) fn start(
         observed: Observed<'_>,
         mut checks: Vec<Check>,
-        record_limit: Option<usize>,
+        keeps_records: bool,
     ) -> Result<Self, ServeError> {
-        let Observed { config, overrides, services, cluster, .. } = observed;
+        let Observed { config, services, cluster, .. } = observed;
         let descriptions = &services.descriptions;
-        let service = crate::registry::service_name(config, overrides, descriptions);
+        let service = crate::registry::service_name(config, descriptions);
         checks.extend(cluster.and_then(Cluster::check));
 
         let metrics = if config.manage_enable {
@@ -63,12 +61,12 @@ impl Observers {
 
         let peers =
             cluster.map(|cluster| Peers::new(config, cluster.registry(), cluster.questions()));
-        let keeps_records = record_limit.is_some();
         // This call may log a warning, so it is made in any case.
         let exports_spans = Records::are_exported();
         let records = if keeps_records || exports_spans {
             // A recorder that only exports keeps nothing.
-            let limit = record_limit.unwrap_or(0);
+            let limit = if keeps_records { config.record_limit } else { 0 };
+            let limit = usize::try_from(limit).unwrap_or(usize::MAX);
             let routes: Vec<_> = services.routes().collect();
             Some(Records::new(config, limit, service.clone(), &routes, peers.clone()))
         } else {
@@ -100,7 +98,6 @@ impl Observers {
         let metrics = self.metrics.clone()?;
         let pages = Manage::new(
             observed.config,
-            observed.overrides,
             &observed.services.descriptions,
             address,
             metrics,

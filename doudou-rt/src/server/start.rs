@@ -26,15 +26,23 @@ impl Server<Layers> {
     pub(super) fn bind_boxed(mut self) -> BoxFuture<Result<Listening, ServeError>> {
         Box::pin(async move {
             let config = self.take_config()?;
+            for warning in config::override_warnings(&config) {
+                tracing::warn!("{warning}");
+            }
             self.bind_to(config, Inherited::default()).await
         })
     }
 
+    /// Returns the settings, with the changes of the builder methods.
     fn take_config(&mut self) -> Result<Config, ServeError> {
-        match self.config.take() {
-            Some(config) => Ok(config),
-            None => Ok(Config::from_env()?),
+        let mut config = match self.config.take() {
+            Some(config) => config,
+            None => Config::from_env()?,
+        };
+        for change in self.options.changes.drain(..) {
+            change(&mut config);
         }
+        Ok(config)
     }
 
     async fn run_process(mut self) -> Result<(), ServeError> {

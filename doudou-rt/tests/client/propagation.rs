@@ -131,7 +131,8 @@ async fn a_client_with_urls_must_opt_in() {
         (discovering(&callee).with_bearer("token"), PASSED),
         (discovering(&callee).with_propagated_headers(false), ""),
     ] {
-        let caller = Running::serve(Caller(client), config()).await;
+        let server = Server::new(Caller(client)).listen("127.0.0.1:0");
+        let caller = Running::run(server).await;
         assert_eq!(get(&caller, "/handler", SENT).await, expected);
         assert_eq!(get(&caller, "/context", SENT).await, expected);
     }

@@ -42,8 +42,10 @@ async fn records_of_go_doudou_are_read_and_written() {
 #[test]
 fn the_variable_selects_the_format() {
     if let Ok(expected) = std::env::var("EXPECTED_ETCD") {
-        let config = Config { etcd_endpoints: vec!["a".into()], ..Config::default() };
-        assert!(format!("{:?}", Etcd::from_config(&config)).contains(&expected));
+        let etcd = Config::from_env().map(|config| {
+            Etcd::from_config(&Config { etcd_endpoints: vec!["a".into()], ..config })
+        });
+        assert!(format!("{etcd:?}").contains(&expected));
         return;
     }
     for (value, expected) in [("Go-Doudou", "*_rest/"), ("doudou", "/doudou/"), ("go", "must be")] {

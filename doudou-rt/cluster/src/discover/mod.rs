@@ -28,7 +28,7 @@ pub use address::InvalidEndpoint;
 pub use combine::{Combined, first_of, union};
 pub use dns::{Dns, NameError};
 #[cfg(feature = "etcd")]
-pub use etcd::{Etcd, EtcdError, EtcdFormat, Registration};
+pub use etcd::{Etcd, EtcdError, Registration};
 pub use failures::{Outage, failure_counter, outages};
 pub use list::{ListError, StaticList};
 pub use own::{Announce, OwnEndpoint, announce_until};

@@ -100,6 +100,8 @@ pub(crate) struct BalanceOptions {
     pub(crate) balance: Balance,
     /// The client's zone, whose nodes are preferred. Empty disables the preference.
     pub(crate) zone: Arc<str>,
+    /// Whether `Config::prefer_zone` replaces `zone`, once a node of this process has started.
+    pub(crate) follows_config: bool,
     /// Maximum in-flight requests of the client.
     pub(crate) limit: Option<u32>,
     /// Maximum in-flight requests per node.

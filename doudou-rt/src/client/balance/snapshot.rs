@@ -15,6 +15,7 @@ use super::environment::Environment;
 use super::node::Node;
 use super::pool::Pool;
 use super::{Balance, NoNode, Shared};
+use crate::config::process::published_zone;
 use crate::registry::{Endpoint, EndpointState, Endpoints};
 
 /// Weight factor of a suspect node.
@@ -127,7 +128,8 @@ impl<E: Environment> Snapshot<E> {
         // Only the best available tier gets regular traffic.
         let best_rank = listed.iter().map(rank).min().unwrap_or(0);
         let balance = shared.options.balance;
-        let zone = &*shared.options.zone;
+        let configured = if shared.options.follows_config { published_zone() } else { None };
+        let zone = configured.as_deref().unwrap_or(&shared.options.zone);
         let in_zone = |endpoint: &Endpoint| !zone.is_empty() && *endpoint.zone == *zone;
         let regular = listed.iter().filter(|endpoint| rank(endpoint) == best_rank);
         let has_near = regular.clone().any(in_zone);

@@ -58,8 +58,6 @@ pub(crate) struct PortOptions {
     pub(crate) per_core: bool,
     /// Whether requests get the [`Peer`](crate::Peer) extension.
     pub(crate) needs_peer: bool,
-    /// The most open requests of an HTTP/2 connection.
-    pub(crate) http2_streams: u32,
     /// Whether this port serves only the management pages.
     pub(crate) only_manage: bool,
     pub(crate) cors: Option<Cors>,
@@ -78,7 +76,7 @@ impl Shared {
         tls: Option<Arc<Tls>>,
     ) -> Self {
         let http1 = http1(&config, &options);
-        let http2 = Http2::new(options.http2_streams, HeadLimit::of(&config));
+        let http2 = Http2::new(config.http2_streams, HeadLimit::of(&config));
         let draining = AtomicBool::new(false);
         let connection_limit = ConnectionLimit::new(config.max_connections);
         let PortOptions {

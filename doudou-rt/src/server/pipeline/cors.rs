@@ -10,10 +10,9 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 
-use crate::config::Overrides;
 use crate::config::origin::Origins;
 use crate::layer::{EXPOSED_HEADERS, PREFLIGHT_MAX_AGE};
-use crate::{ConfigError, Problem, Response};
+use crate::{Config, ConfigError, Problem, Response};
 
 /// The CORS settings of a server.
 pub(crate) struct Cors {
@@ -30,8 +29,9 @@ pub(crate) struct Grant {
 
 impl Cors {
     /// Reads the settings; `None` if no origin is set.
-    pub(crate) fn new(overrides: &Overrides) -> Result<Option<Self>, ConfigError> {
-        Ok(overrides.cors()?.map(|(origins, credentials)| Self { origins, credentials }))
+    pub(crate) fn new(config: &Config) -> Result<Option<Self>, ConfigError> {
+        let credentials = config.cors_credentials;
+        Ok(config.allowed_origins()?.map(|origins| Self { origins, credentials }))
     }
 
     /// Decides whether the origin of a request may read the response.

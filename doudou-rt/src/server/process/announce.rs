@@ -10,7 +10,7 @@ use tracing::Level;
 use super::unused::{self, Usage};
 use super::{banner, routes};
 use crate::Config;
-use crate::config::{self, LogFormat, Overrides, notice};
+use crate::config::{self, LogFormat, notice};
 use crate::manage::{Endpoints, PREFIX};
 use crate::server::services::Services;
 
@@ -22,7 +22,6 @@ pub(crate) struct Announcement<'a> {
     pub(crate) config: &'a Config,
     pub(crate) services: &'a Services,
     pub(crate) endpoints: Option<&'a Endpoints>,
-    pub(crate) overrides: &'a Overrides,
     pub(crate) usage: Usage,
     pub(crate) scheme: &'static str,
     pub(crate) addresses: Vec<SocketAddr>,
@@ -39,7 +38,7 @@ impl Announcement<'_> {
         }
         self.log_addresses();
 
-        let value_warnings = config::value_warnings(config, self.overrides);
+        let value_warnings = config::value_warnings(config);
         for warning in value_warnings.chain(unused::warnings(config, self.usage)) {
             tracing::warn!(target: TARGET, "{warning}");
         }

@@ -142,8 +142,8 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
         warnings.push("GDD_LOG_LEVEL has no effect: RUST_LOG overrides it".into());
     } else if !is_exported && !has_global_level {
         warnings.push(
-            "RUST_LOG in a .env file applies (earlier versions ignored it) and hides even the \
-             errors of other targets; add a level for them, like `info,my_crate=debug`"
+            "RUST_LOG in a .env file applies, and hides even the errors of other targets; add a \
+             level for them, like `info,my_crate=debug`"
                 .into(),
         );
     }

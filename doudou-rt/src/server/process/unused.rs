@@ -7,7 +7,6 @@ use tracing::Level;
 use crate::Config;
 use crate::body::tee::BODIES;
 use crate::config::process::{USES_CLUSTER, USES_ETCD};
-use crate::config::variables::{MCP_LIMIT, MCP_URL, PUBLISHED_PORTS, REGISTER_AS};
 use crate::config::{self, Mode};
 use crate::layer::Defaults;
 use crate::server::pipeline::ACCESS;
@@ -27,11 +26,7 @@ pub(crate) struct Usage {
 
 /// Returns a warning for each setting that differs from its default and has no effect.
 pub(crate) fn warnings(config: &Config, usage: Usage) -> impl Iterator<Item = String> {
-    // These variables have no field in `Config`, so `changed_variables` doesn't report them.
-    let set_without_field = [MCP_URL.name, MCP_LIMIT.name, REGISTER_AS.name, PUBLISHED_PORTS.name]
-        .into_iter()
-        .filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
-    config::changed_variables(config).chain(set_without_field).filter_map(move |name| {
+    config::changed_variables(config).filter_map(move |name| {
         let short = name.strip_prefix("GDD_")?;
         let reason = server_reason(short, config, usage)
             .or_else(|| cluster_reason(short, config, usage))
@@ -139,6 +134,7 @@ mod tests {
                 "MEM_SEED=a",
             ),
             (plain, "", pages),
+            (plain, "", "REGISTER_AS=a MCP_LIMIT=2MiB PUBLISHED_PORTS=1:2 ETCD_FORMAT=go-doudou"),
             (plain, &format!("MANAGE_ENABLE=on SERVICE_NAME=a {pages}"), ""),
             (plain, "BANNER=off TRUSTED_PROXIES=::1", "BANNER_TEXT=a READY_TIMEOUT=2"),
             (full, "BANNER_TEXT=a READY_TIMEOUT=2", "ETCD_PASS=a ETCD_LEASE=9"),

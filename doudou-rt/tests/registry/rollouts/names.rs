@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use doudou_rt::client::{Balance, Client};
+use doudou_rt::registry::Registry;
 use doudou_rt::{Config, Server};
 use doudou_test_support::{ran_in_own_process, ran_with_variables};
 use tokio::net::{TcpListener, TcpStream};
@@ -140,6 +141,30 @@ async fn nodes_of_two_zones() -> Vec<String> {
 async fn one_setting_makes_clients_prefer_the_zone_of_their_node() {
     if !ran_with_variables(&[("GDD_MEM_ZONE", "b"), ("GDD_PREFER_ZONE", "on")]) {
         assert_eq!(nodes_of_two_zones().await, ["b"]);
+    }
+}
+
+#[tokio::test]
+async fn the_field_sets_the_zone_of_a_client_that_was_built_before_its_node() {
+    if ran_with_variables(&[("GDD_MEM_ZONE", "b"), ("GDD_PREFER_ZONE", "on")]) {
+        return;
+    }
+    let in_zone = |name, zone: &str, seeds| Config { mem_zone: zone.into(), ..config(name, seeds) };
+    let a = start_stock("a", in_zone("a", "a", &[])).await;
+    let seeds = [a.gossip().await];
+    let _b = start_stock("b", in_zone("b", "b", &seeds)).await;
+    let registry = Registry::new();
+    let builder = Client::builder("Stock").discover(registry.clone());
+    let client = builder.balance(Balance::RoundRobin).build().unwrap();
+
+    let config = Config { prefer_zone: Some(true), ..in_zone("caller", "a", &seeds) };
+    let server = Server::new(Stock::<false>("caller")).register_as("caller");
+    let bound = server.registry(registry.clone()).config(config).bind().await.unwrap();
+    tokio::spawn(bound.serve(std::future::pending()));
+    let mut members = registry.watch_members();
+    members.wait_for(|members| members.active().count() == 3).await.unwrap();
+    for _ in 0..20 {
+        assert_eq!(call(&client, "/price").await.unwrap(), "a");
     }
 }
 

@@ -9,7 +9,6 @@ mod register;
 mod value;
 
 use std::fmt;
-use std::str::FromStr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -22,8 +21,8 @@ pub use register::Registration;
 use super::combine::{combine, take_both};
 use super::watched::Watched;
 use super::{Discover, Endpoint, Endpoints, announce_until, base_url};
-use crate::Registry;
 use crate::syntax::redact_url;
+use crate::{EtcdFormat, Registry};
 use connection::Connection;
 
 /// Default etcd client port.
@@ -37,32 +36,6 @@ pub struct Etcd {
     watched: Watched,
     /// Watches that merge the endpoints under a service's name as written and in lower case.
     merged: Watched,
-}
-
-/// The layout of keys and values in etcd.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[non_exhaustive]
-pub enum EtcdFormat {
-    /// The key `/doudou/<lower-case service>/<node name>` with `{"host":…,"port":…}`.
-    #[default]
-    Doudou,
-    /// The key `<service>_rest/<host:port>` with `{"Op":0,"Addr":…,"Metadata":…}`, as in
-    /// go-doudou 2. Keys are case-sensitive, so a service is watched and announced both as written
-    /// and in lower case.
-    GoDoudou,
-}
-
-/// Parses a value of `GDD_ETCD_FORMAT`, ignoring case.
-impl FromStr for EtcdFormat {
-    type Err = EtcdError;
-
-    fn from_str(text: &str) -> Result<Self, EtcdError> {
-        match text.to_ascii_lowercase().as_str() {
-            "doudou" => Ok(Self::Doudou),
-            "go-doudou" => Ok(Self::GoDoudou),
-            _ => Err(EtcdError("GDD_ETCD_FORMAT must be `doudou` or `go-doudou`".to_owned())),
-        }
-    }
 }
 
 impl EtcdFormat {

@@ -24,12 +24,10 @@ pub use access::guard;
 pub(crate) use message::{Call, Message};
 
 use crate::codec::Rejection;
-use crate::config::Overrides;
 use crate::config::origin::Origins;
-use crate::config::variables::{MCP_LIMIT, MCP_URL};
 use crate::path::RootPath;
 use crate::service::Router;
-use crate::{ConfigError, Route};
+use crate::{Config, ConfigError, Route};
 use sign_in::{METADATA, SignIn};
 
 /// The path of the endpoint, below the root path.
@@ -80,10 +78,7 @@ pub(crate) fn conflict(
 
 impl Endpoint {
     /// Returns `None` if there are no tools.
-    pub(crate) fn new(
-        services: &[Tools],
-        overrides: &Overrides,
-    ) -> Result<Option<Self>, ConfigError> {
+    pub(crate) fn new(services: &[Tools], config: &Config) -> Result<Option<Self>, ConfigError> {
         if services.is_empty() {
             return Ok(None);
         }
@@ -99,9 +94,9 @@ impl Endpoint {
             services: services.to_vec(),
             schemas: schemas.collect(),
             tools,
-            origins: overrides.cors()?.map(|(origins, _)| origins),
-            sign_in: SignIn::new(overrides.read(&MCP_URL)?)?,
-            limit: overrides.read(&MCP_LIMIT)?,
+            origins: config.allowed_origins()?,
+            sign_in: SignIn::new(config.public_mcp_url()?)?,
+            limit: config.mcp_limit,
         }))
     }
 

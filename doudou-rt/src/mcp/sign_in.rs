@@ -35,7 +35,7 @@ impl SignIn {
         let resource = uri.to_string();
         if !is_audience(&resource) {
             return Err(ConfigError::Values(vec![WrongValue {
-                name: crate::config::variables::MCP_URL.name,
+                name: "GDD_MCP_URL",
                 value: resource,
                 accepts: "listed in JWT_AUDIENCE, because clients ask JWT_PROVIDER for tokens with \
                           this audience; without a `Jwt` that has a provider, leave it empty",

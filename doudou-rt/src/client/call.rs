@@ -32,7 +32,6 @@ pub(super) type Exchange =
 pub struct Call<T, E> {
     state: State,
     shape: Option<&'static Shape>,
-    keeps_response: bool,
     substitute: Option<Substitute>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "only an outbox call needs it"))]
     reads: Reads,
@@ -111,7 +110,6 @@ impl<T, E> Call<T, E> {
         Self {
             state: State::Waiting(Some(request), mode),
             shape: None,
-            keeps_response: false,
             substitute: None,
             reads: Reads::Other,
             read,
@@ -125,7 +123,6 @@ impl<T, E> Call<T, E> {
         Self {
             state: State::Mocked(exchange, None),
             shape: None,
-            keeps_response: false,
             substitute: None,
             reads: Reads::Other,
             read,
@@ -175,18 +172,17 @@ impl<T, E> Call<T, E> {
         Call {
             state: self.change(Request::without_envelope).state,
             shape: None,
-            keeps_response: false,
             substitute: None,
             reads: Reads::Other,
             read: Ok,
         }
     }
 
-    /// Makes a [`Decode`](ClientError::Decode) error keep the response, for [`ClientError::body`]
-    /// and [`ClientError::headers`]. Its `source` then has only a message, without a category or a
-    /// position. The clients that `doudou client` writes set this for every call.
+    /// Changes nothing, because every [`Decode`](ClientError::Decode) error has its response.
+    /// Imported clients that users have committed call this.
+    #[doc(hidden)]
     pub fn keep_response(self) -> Self {
-        Self { keeps_response: true, ..self }
+        self
     }
 
     /// Makes the call, and returns `None` instead of a [`Decode`](ClientError::Decode) error if the
@@ -298,7 +294,6 @@ impl<T, E: ProblemType> Future for Call<T, E> {
 
         if let Ok(answer) = &mut answer {
             answer.shape = self.shape;
-            answer.is_kept = self.keeps_response;
             // `read` consumes its answer, so the substitute is tried on a copy. If the body doesn't
             // fit, the original is read instead.
             if let Some(substitute) = self.substitute

@@ -102,6 +102,8 @@ pub enum ClientError<E = Error> {
         status: StatusCode,
         /// The error from decoding the body or a header. Its text names the field.
         source: serde_json::Error,
+        /// The headers and the body of the response.
+        response: Box<Undecoded>,
     },
 }
 
@@ -142,12 +144,11 @@ impl<E> ClientError<E> {
     }
 
     /// Returns the response body of a [`Problem`](Self::Problem), or of a [`Decode`](Self::Decode)
-    /// error after [`keep_response`](super::Call::keep_response). Returns `None` for a streamed body,
-    /// and for a problem's body above 64 KiB.
+    /// error. Returns `None` for a streamed body, and for a problem's body above 64 KiB.
     pub fn body(&self) -> Option<&Bytes> {
         match self.last() {
             Self::Problem(problem) => problem.body(),
-            Self::Decode { source, .. } => Undecoded::of(source)?.body.as_ref(),
+            Self::Decode { response, .. } => response.body.as_ref(),
             _ => None,
         }
     }
@@ -156,7 +157,7 @@ impl<E> ClientError<E> {
     pub fn headers(&self) -> Option<&HeaderMap> {
         match self.last() {
             Self::Problem(problem) => problem.headers(),
-            Self::Decode { source, .. } => Some(&Undecoded::of(source)?.headers),
+            Self::Decode { response, .. } => Some(&response.headers),
             _ => None,
         }
     }
@@ -219,7 +220,9 @@ impl ClientError<Problem> {
                 Ok(declared) => ClientError::Service(declared),
                 Err(problem) => ClientError::Problem(problem),
             },
-            Self::Decode { status, source } => ClientError::Decode { status, source },
+            Self::Decode { status, source, response } => {
+                ClientError::Decode { status, source, response }
+            }
         }
     }
 }

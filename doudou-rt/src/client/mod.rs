@@ -79,6 +79,7 @@ pub use outbox::outbox;
 pub use reply::Answer;
 pub use request::Request;
 pub use reqwest;
+pub use undecoded::Undecoded;
 
 use crate::registry::{Discover, ListError, StaticList};
 use crate::service::BoxFuture;

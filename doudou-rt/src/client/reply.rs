@@ -35,8 +35,6 @@ pub struct Answer {
     content: Content,
     /// Set if the content is decoded under the work limit.
     pub(super) shape: Option<&'static Shape>,
-    /// Whether a decoding error carries the response.
-    pub(super) is_kept: bool,
     /// The index of the declared variant that the response matches.
     variant: Option<u16>,
 }
@@ -76,25 +74,11 @@ impl Content {
 
 impl Answer {
     pub(super) fn whole(status: StatusCode, headers: HeaderMap, bytes: Bytes) -> Self {
-        Self {
-            status,
-            headers,
-            content: Content::Whole(bytes),
-            shape: None,
-            is_kept: false,
-            variant: None,
-        }
+        Self { status, headers, content: Content::Whole(bytes), shape: None, variant: None }
     }
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
-        Self {
-            status,
-            headers,
-            content: Content::Stream(body),
-            shape: None,
-            is_kept: false,
-            variant: None,
-        }
+        Self { status, headers, content: Content::Stream(body), shape: None, variant: None }
     }
 
     pub(super) fn mocked(result: Box<dyn Any + Send>) -> Self {
@@ -334,19 +318,12 @@ impl Answer {
         Ok(EventStream::received(body, self.shape, resumption))
     }
 
-    fn decode_error<E>(&self, source: serde_json::Error) -> ClientError<E> {
-        ClientError::Decode { status: self.status, source: self.attach_response(source) }
-    }
-
-    /// Makes `error` carry the headers and the body, if the call has asked to keep its response.
     #[cold]
-    fn attach_response(&self, error: serde_json::Error) -> serde_json::Error {
-        if !self.is_kept {
-            return error;
-        }
+    fn decode_error<E>(&self, source: serde_json::Error) -> ClientError<E> {
         let body =
             if let Content::Whole(bytes) = &self.content { Some(bytes.clone()) } else { None };
-        Undecoded { message: error.to_string(), headers: self.headers.clone(), body }.into_error()
+        let response = Box::new(Undecoded { headers: self.headers.clone(), body });
+        ClientError::Decode { status: self.status, source, response }
     }
 }
 

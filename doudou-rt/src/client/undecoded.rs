@@ -1,51 +1,34 @@
 //! Says where a response couldn't be decoded, and keeps that response in the error.
 
-use std::error::Error;
-use std::{fmt, io};
+use std::fmt;
 
 use bytes::Bytes;
 use doudou_text::serde_message;
 use http::HeaderMap;
 use serde::de::Error as _;
 
+use super::identity::HeaderNames;
 use crate::codec::pointer;
 
-/// The response of a [`Decode`](super::ClientError::Decode) error.
-#[derive(thiserror::Error)]
-#[error("{message}")]
-pub(super) struct Undecoded {
-    pub(super) message: String,
-    pub(super) headers: HeaderMap,
-    /// `None` for a streamed body.
-    pub(super) body: Option<Bytes>,
+/// The response of a [`Decode`](super::ClientError::Decode) error. The default has no headers and
+/// no body.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Undecoded {
+    /// The response headers.
+    pub headers: HeaderMap,
+    /// The response body; `None` if it is streamed.
+    pub body: Option<Bytes>,
 }
 
-impl Undecoded {
-    /// Returns an error that carries the response.
-    ///
-    /// The public variant `Decode` can't get another field, and only an I/O error of `serde_json`
-    /// has room for a value. Such an error loses the original category and position, which existing
-    /// programs read. A call must therefore opt in with `keep_response`.
-    pub(super) fn into_error(self) -> serde_json::Error {
-        serde_json::Error::io(io::Error::new(io::ErrorKind::InvalidData, Carrier(self)))
-    }
-
-    pub(super) fn of(error: &serde_json::Error) -> Option<&Self> {
-        error.source()?.downcast_ref()
-    }
-}
-
-/// Shows only the message, because the response may have secrets.
+/// Omits header values and the body, which may contain session cookies or tokens.
 impl fmt::Debug for Undecoded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}", self.message)
+        f.debug_struct("Undecoded")
+            .field("headers", &HeaderNames(&self.headers))
+            .finish_non_exhaustive()
     }
 }
-
-/// `serde_json` exposes only the source of an I/O error's value, so the response is that source.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct Carrier(#[source] Undecoded);
 
 /// Prefixes an error's message with the JSON pointer to the value in `json` that caused it.
 ///

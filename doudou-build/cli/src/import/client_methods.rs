@@ -51,7 +51,6 @@ fn finish_method(api: &Api, item: &mut ImplItem) -> Option<usize> {
     let index = api.methods.iter().position(|method| function.sig.ident == method.name)?;
     let Some(Stmt::Expr(call, None)) = function.block.stmts.last_mut() else { return None };
 
-    *call = parse_quote!(#call.keep_response());
     if has_undocumented_success(api, &api.methods[index]) {
         *call = parse_quote!(#call.ok_or_created());
     }

@@ -4,7 +4,7 @@ use http::Method;
 use http_body_util::BodyExt;
 
 use super::{answer, get, response};
-use crate::client::{Expected, Request, Variant};
+use crate::client::{ClientError, Expected, Request, Variant};
 use crate::codec::Lookup;
 use crate::{Error, Route, Upload};
 
@@ -108,4 +108,17 @@ async fn a_write_that_would_run_another_method_is_refused() {
     let error = delete("all").await.unwrap_err().to_string();
     assert!(error.ends_with("would run `all` instead of `one`"), "{error}");
     delete("ada").await.unwrap();
+}
+
+#[tokio::test]
+async fn a_decoding_error_has_the_response_but_does_not_show_it() {
+    let (client, _server) = answer(
+        "HTTP/1.1 200 OK\r\nset-cookie: hunter2\r\ncontent-length: 17\r\n\r\n[1,{\"hunter2\":2}]",
+    );
+    let error = client.request(Method::GET).send::<Vec<u8>, Error>().await.unwrap_err();
+    assert_eq!(error.body().unwrap(), r#"[1,{"hunter2":2}]"#);
+    assert_eq!(error.headers().unwrap()["set-cookie"], "hunter2");
+    assert!(!format!("{error} {error:?}").contains("hunter2"), "{error:?}");
+    let ClientError::Decode { source, .. } = error else { panic!("{error}") };
+    assert!(source.is_data() && source.line() == 1, "{source:?}");
 }

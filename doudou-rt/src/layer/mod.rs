@@ -203,11 +203,3 @@ impl Default for Defaults {
         Self { request_id: true, forwarded: true, metrics: true, access_log: true }
     }
 }
-
-/// The former name of [`TimeoutFuture`].
-#[deprecated(note = "renamed to `TimeoutFuture`")]
-pub type Within<F> = TimeoutFuture<F>;
-
-/// The former name of [`ShouldCompress`]. A type alias couldn't be used as a value.
-#[cfg(feature = "compression")]
-pub use compression::ShouldCompress as Worth;

@@ -22,9 +22,6 @@
 //! | `discover` | finds endpoints through gossip, lists, DNS or etcd | `runtime` |
 //! | `node` | runs the protocol on tokio sockets | `runtime` |
 //! | `protocol` | the SWIM state machine and its wire format, without I/O or a clock | |
-//!
-//! All log targets start with `doudou_rt::registry`. Operators name them in log filters, so they
-//! are fixed strings that do not follow the module paths.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(
@@ -62,3 +59,6 @@ pub use protocol::record::{Record, ServedService};
 pub use protocol::settings::{
     AddressFilter, InvalidSeed, OnConflict, Plaintext, Seed, Settings, Timing,
 };
+
+/// The target of all log lines of this crate: the path under which users know it.
+pub const TARGET: &str = "doudou_rt::registry";

@@ -337,7 +337,6 @@ pub(crate) fn keep_failure(message: &'static str, error: &str) {
     with_active(|input| match &mut input.0 {
         Some(buffers) => buffers.failures.push((message, error.to_owned())),
         None => tracing::error!(
-            target: "doudou_rt::server::handler",
             error = %input.loggable(error),
             "{message}"
         ),

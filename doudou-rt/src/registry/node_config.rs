@@ -3,7 +3,8 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use doudou_cluster::node::{Advertised, NodeConfig, TARGET, initial_ip};
+use doudou_cluster::TARGET;
+use doudou_cluster::node::{Advertised, NodeConfig, initial_ip};
 use doudou_cluster::syntax::is_host_name;
 use doudou_cluster::{AddressFilter, OnConflict, Seed, Settings, Timing};
 

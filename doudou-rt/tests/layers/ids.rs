@@ -77,7 +77,7 @@ async fn failure_logs_include_the_request_id() {
         assert!(answer.is_problem(500));
     }
     client.get("/show/x", &[("x-request-id", "fine")]).await;
-    let panic = &log.of("doudou_rt::server::connection")[0];
+    let panic = &log.of("doudou_rt::server::pipeline")[0];
     assert_eq!(
         (panic["request_id"].as_str(), panic["error"].as_str()),
         (Some("/panic"), Some("the handler gave up"))

@@ -17,7 +17,7 @@ async fn the_logs_of_a_request_name_its_trace() {
     let server = Running::serve(server).await;
     let mut client = server.client().await;
     for (count, path, target) in
-        [(1, "/panic", "doudou_rt::server::connection"), (2, "/fail", "doudou_rt::error::problem")]
+        [(1, "/panic", "doudou_rt::server::pipeline"), (2, "/fail", "doudou_rt::error::problem")]
     {
         client.get(path, &[]).await;
         let trace = recorder.next().await.span_context.trace_id().to_string();

@@ -110,7 +110,7 @@ async fn a_panic_is_logged_without_secrets() {
         let config = Config { log_redact: vec![secret.to_owned()], ..config() };
         let server = Running::serve(Generated, config).await;
         assert!(is_problem(&get(&server, path, headers).await, 500));
-        let events = log.wait_for("doudou_rt::server::connection", 1).await;
+        let events = log.wait_for("doudou_rt::server::pipeline", 1).await;
         assert_eq!(events[0]["error"], expected, "{secret} in {path} {headers}");
     }
 }

@@ -16,7 +16,7 @@ use crate::server::http2::{
 use crate::server::service::{Echo, Running, config};
 use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
-const TARGET: &str = "doudou_rt::server::connection";
+const TARGET: &str = "doudou_rt::server::connection::http2";
 const FOREVER: &str = "/slow/600000";
 
 /// Returns settings under which the server looks at its connections every 50 ms.

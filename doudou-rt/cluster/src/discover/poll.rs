@@ -13,9 +13,7 @@ use super::failures::{self, OutageReporter};
 use super::last_known::LastKnown;
 use super::watched::{Publisher, Watched};
 use super::{BoxError, Discover, Endpoint, Endpoints, InvalidEndpoint};
-use crate::EndpointState;
-
-const TARGET: &str = "doudou_rt::registry::discover::poll";
+use crate::{EndpointState, TARGET};
 
 /// Default polling interval.
 const DEFAULT_POLL_INTERVAL: Duration = Duration::from_secs(30);

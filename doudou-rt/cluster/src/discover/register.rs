@@ -8,9 +8,7 @@ use tokio::time::timeout;
 use super::backoff::Backoff;
 use super::failures::{self, OutageReporter};
 use super::{Announce, BoxError, OwnEndpoint};
-use crate::EndpointState;
-
-const TARGET: &str = "doudou_rt::registry::discover::register";
+use crate::{EndpointState, TARGET};
 
 /// Interval of heartbeats.
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);

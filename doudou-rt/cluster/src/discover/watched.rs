@@ -8,8 +8,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::{Endpoint, Endpoints};
-
-const TARGET: &str = "doudou_rt::registry::discover::watched";
+use crate::TARGET;
 
 /// Publishers by service name. Clones share the same state.
 #[derive(Debug, Clone, Default)]

@@ -14,9 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use super::frame::{self, FrameError};
 use super::sockets::{Sockets, to_canonical};
-use crate::AddressFilter;
-
-const TARGET: &str = "doudou_rt::registry::net::door";
+use crate::{AddressFilter, TARGET};
 
 /// Maximum number of open connections.
 const MAX_CONNECTIONS: usize = 32;

@@ -43,10 +43,7 @@ use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::Record;
-
-/// Log target for node-level messages.
-pub const TARGET: &str = "doudou_rt::registry";
+use crate::{Record, TARGET};
 
 /// Capacity of the command queue.
 const COMMANDS: usize = 8;

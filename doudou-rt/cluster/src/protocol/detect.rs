@@ -10,10 +10,8 @@ use rand::Rng;
 
 use super::swim::{self, Action, Outbox, Swim};
 use super::{Clock, Core, FETCH_DELAY, Transport};
-use crate::MemberState;
 use crate::protocol::wire::{self, Id, Kind};
-
-const TARGET: &str = "doudou_rt::registry::core::detect";
+use crate::{MemberState, TARGET};
 
 /// Maximum peers that are notified of a death or a leave directly. Gossip reaches the rest.
 const MAX_NOTIFIED: usize = 256;

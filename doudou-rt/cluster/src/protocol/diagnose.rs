@@ -8,9 +8,7 @@ use rand::Rng;
 
 use super::wire::{Id, Rejected};
 use super::{Clock, Core, ExchangeError, Transport};
-use crate::{MemberState, Seed};
-
-const TARGET: &str = "doudou_rt::registry::core::detect";
+use crate::{MemberState, Seed, TARGET};
 
 /// Number of probe intervals for which incoming traffic shows that this node is reachable.
 const RECENT_PROBE_INTERVALS: u32 = 8;

@@ -14,9 +14,7 @@ use super::{Clock, Core, Transport};
 use crate::hash::hash;
 use crate::protocol::record::RecordError;
 use crate::protocol::wire::{Body, Broadcast, Digest, Id, Request};
-use crate::{Event, EventKind, Record};
-
-const TARGET: &str = "doudou_rt::registry::core::tell";
+use crate::{Event, EventKind, Record, TARGET};
 
 /// Maximum size of a piggybacked record, in bytes. foca never drops a broadcast that does not fit.
 const MAX_PIGGYBACKED_LEN: usize = 900;

@@ -15,9 +15,7 @@ use super::diagnose::join_problem;
 use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
 use crate::protocol::wire::Purpose;
-use crate::{JoinFailure, MemberState, Seed};
-
-const TARGET: &str = "doudou_rt::registry::core::join";
+use crate::{JoinFailure, MemberState, Seed, TARGET};
 
 /// Interval between reconnection attempts (±25 %), and the maximum backoff of an isolated node.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(10);

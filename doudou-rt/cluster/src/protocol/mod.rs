@@ -60,12 +60,10 @@ use self::throttle::LogThrottle;
 use self::timers::Timers;
 use self::verify::Reports;
 use self::wire::{Envelope, Id, Rejected};
-use crate::{Event, MemberState, Members, Record};
+use crate::{Event, MemberState, Members, Record, TARGET};
 
 pub(crate) use counters::Counters;
 pub(crate) use io::{Clock, ExchangeError, ExchangeId, LookupId, Transport};
-
-const TARGET: &str = "doudou_rt::registry::core";
 
 /// Interval between expiry passes.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);

@@ -18,9 +18,7 @@ use super::roster::Roster;
 use super::swim::{self, Tapped};
 use super::{Clock, Core, Transport};
 use crate::protocol::wire::{Answer, Digest, Hello, Id, NAME_MAX, Request, Verdict, gossip};
-use crate::{Event, EventKind, JoinFailure, OnConflict};
-
-const TARGET: &str = "doudou_rt::registry::core::names";
+use crate::{Event, EventKind, JoinFailure, OnConflict, TARGET};
 
 /// Time for which the result of a liveness check of a name's holder stays valid.
 const CHECK_LIFETIME: Duration = Duration::from_secs(10);

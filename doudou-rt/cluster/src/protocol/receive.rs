@@ -13,11 +13,10 @@ use super::io::Channel;
 use super::probe::TcpPing;
 use super::swim::{self, LEFT};
 use super::{Clock, Core, Transport};
+use crate::TARGET;
 use crate::protocol::wire::{
     Answer, Hello, Id, Kind, Rejected, Request, decode_header, decode_member, nonce_of,
 };
-
-const TARGET: &str = "doudou_rt::registry::core::hear";
 
 /// With this many members down, deaths of unknown members are ignored.
 const MAX_UNKNOWN_DEAD: usize = 512;

@@ -19,9 +19,7 @@ use crate::hash::mix;
 use crate::protocol::wire::{
     Answer, Body, Digest, Hello, Id, Purpose, Request, Update, UpdateState, Verdict,
 };
-use crate::{JoinFailure, MemberState};
-
-const TARGET: &str = "doudou_rt::registry::core::sync";
+use crate::{JoinFailure, MemberState, TARGET};
 
 /// Maximum bytes of records per frame.
 const MAX_RECORD_BYTES: usize = 1 << 20;

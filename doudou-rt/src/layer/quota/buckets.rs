@@ -159,7 +159,7 @@ impl Buckets {
         if health.warned_at.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
             health.warned_at = Some(now);
             drop(health);
-            tracing::warn!(target: "doudou_rt::logins::quota::buckets",
+            tracing::warn!(
                 "the quota `{}` applies to each replica separately until the table doudou_logins \
                  is available: {reason}",
                 self.name

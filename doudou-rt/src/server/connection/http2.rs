@@ -57,7 +57,7 @@ impl Http2 {
     pub(crate) fn note_streams(&self, peer: SocketAddr, streams: u32) {
         if streams >= self.streams && self.stream_warning.allows() {
             tracing::warn!(
-                target: "doudou_rt::server::connection", %peer, streams,
+                %peer, streams,
                 "an HTTP/2 connection has reached its limit of open requests, so further calls \
                  wait; raise GDD_HTTP2_STREAMS, or let the client open more connections"
             );
@@ -70,7 +70,7 @@ impl Http2 {
         let reason = error.source().map_or_default(ToString::to_string);
         if reason.contains("excessive load") && self.flood_warning.allows() {
             tracing::warn!(
-                target: "doudou_rt::server::connection", %peer, reason,
+                %peer, reason,
                 "closed an HTTP/2 connection that sent too many resets or small frames; the limit \
                  of resets is twice GDD_HTTP2_STREAMS"
             );

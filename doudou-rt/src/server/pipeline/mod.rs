@@ -395,7 +395,6 @@ impl Pipeline {
         let path = self.loggable_path(method, input.path().to_owned());
         let error = input.loggable(error);
         tracing::error!(
-            target: "doudou_rt::server::connection",
             request_id = request.request_id(),
             trace_id = request.trace_id(),
             tenant = request.tenant.as_deref(),
@@ -523,7 +522,6 @@ impl Arrival {
     #[cold]
     pub(super) fn log_refusal(&self, peer: SocketAddr, problem: &Problem) {
         tracing::warn!(
-            target: "doudou_rt::server::connection",
             request_id = self.current.request_id(),
             peer = %self.peer().unwrap_or(peer),
             status = problem.status.as_u16(),

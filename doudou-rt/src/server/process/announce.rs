@@ -14,9 +14,6 @@ use crate::config::{self, LogFormat, notice};
 use crate::manage::{Endpoints, PREFIX};
 use crate::server::services::Services;
 
-/// The log target, which users' filters may name.
-const TARGET: &str = "doudou_rt::server::bound";
-
 /// A server that is about to serve.
 pub(crate) struct Announcement<'a> {
     pub(crate) config: &'a Config,
@@ -40,14 +37,14 @@ impl Announcement<'_> {
 
         let value_warnings = config::value_warnings(config);
         for warning in value_warnings.chain(unused::warnings(config, self.usage)) {
-            tracing::warn!(target: TARGET, "{warning}");
+            tracing::warn!("{warning}");
         }
         self.warn_of_passed_sockets();
         self.warn_of_capped_limits();
         self.advise_on_management();
 
         let names = self.services.names();
-        tracing::info!(target: TARGET, "{names} started in {:.1?}", start.elapsed());
+        tracing::info!("{names} started in {:.1?}", start.elapsed());
     }
 
     /// Says how to enable the management pages, or warns if they need a password.
@@ -56,11 +53,9 @@ impl Announcement<'_> {
         let root = &config.route_root_path;
         match self.endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
             None => tracing::info!(
-                target: TARGET,
                 "set GDD_MANAGE_ENABLE=on for the documentation page {root}{PREFIX}doc and metrics"
             ),
             Some(pages) if pages.is_open() && !is_development(&config.env) => tracing::warn!(
-                target: TARGET,
                 "{root}{PREFIX} answers this machine only, but a proxy on this machine can open it \
                  to everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS"
             ),
@@ -73,9 +68,9 @@ impl Announcement<'_> {
         let Config { route_root_path: root, banner_text, log_format, .. } = self.config;
         let rows = routes::rows(self.services, self.endpoints, self.usage.has_fallback, root);
         if *log_format == LogFormat::Json {
-            tracing::info!(target: TARGET, "{banner_text}");
+            tracing::info!("{banner_text}");
             for [name, method, path, access] in rows {
-                tracing::info!(target: TARGET, %name, %method, %path, %access, "route");
+                tracing::info!(%name, %method, %path, %access, "route");
             }
         } else {
             let mut out = io::stdout();
@@ -96,7 +91,7 @@ impl Announcement<'_> {
         }
 
         let node_logs_address = !config.mem_log_disable
-            && tracing::enabled!(target: doudou_cluster::node::TARGET, Level::INFO);
+            && tracing::enabled!(target: doudou_cluster::TARGET, Level::INFO);
         if let Some(address) = self.gossip_address
             && config.mem_port == 0
             && !node_logs_address
@@ -114,10 +109,10 @@ impl Announcement<'_> {
         } else {
             format!("{scheme}://{address}{root}")
         };
-        if is_picked && !tracing::enabled!(target: TARGET, Level::INFO) {
+        if is_picked && !tracing::enabled!(Level::INFO) {
             notice(format_args!("{what} {url}"));
         } else {
-            tracing::info!(target: TARGET, "{what} {url}");
+            tracing::info!("{what} {url}");
         }
     }
 
@@ -128,7 +123,6 @@ impl Announcement<'_> {
                 && limit > self.config.body_limit
             {
                 tracing::warn!(
-                    target: TARGET,
                     "`{}` has a `#[limit]` of {limit} bytes, but GDD_BODY_LIMIT refuses a body of \
                      more than {}; raise that setting",
                     route.name,
@@ -161,7 +155,7 @@ impl Announcement<'_> {
             ("GDD_MANAGE_PORT", is_manage_port_replaced),
         ] {
             if is_replaced {
-                tracing::warn!(target: TARGET, "{name} has no effect: LISTEN_FDS passes a socket");
+                tracing::warn!("{name} has no effect: LISTEN_FDS passes a socket");
             }
         }
     }

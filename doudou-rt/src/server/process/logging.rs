@@ -105,7 +105,7 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
     } else {
         let subscriber_variables = ["GDD_LOG_LEVEL", "GDD_LOG_FORMAT", "GDD_LOG_PATH"];
         for name in changed_variables(config).filter(|name| subscriber_variables.contains(name)) {
-            tracing::warn!(target: "doudou_rt::server::logging", "{name} has no effect: the program has set up its own logging");
+            tracing::warn!("{name} has no effect: the program has set up its own logging");
         }
     }
     Ok(())

@@ -56,11 +56,11 @@ impl Hangups {
             while signal.recv().await.is_some() {
                 match tls.reload() {
                     Ok(()) => {
-                        tracing::info!(target: "doudou_rt::server::signals", "SIGHUP received, certificate reloaded");
+                        tracing::info!("SIGHUP received, certificate reloaded");
                     }
                     Err(error) => {
                         let error = ServeError::from(error);
-                        tracing::error!(target: "doudou_rt::server::signals", "SIGHUP received, keeping the old certificate: {error:?}");
+                        tracing::error!("SIGHUP received, keeping the old certificate: {error:?}");
                     }
                 }
             }

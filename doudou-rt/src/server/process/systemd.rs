@@ -34,7 +34,7 @@ fn notify(message: &str) {
     let Some(name) = env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()) else { return };
     let send = |address| UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address);
     if let Err(error) = notify_address(&name).and_then(send) {
-        tracing::warn!(target: "doudou_rt::server::systemd", "couldn't notify systemd through NOTIFY_SOCKET: {error}");
+        tracing::warn!("couldn't notify systemd through NOTIFY_SOCKET: {error}");
     }
 }
 

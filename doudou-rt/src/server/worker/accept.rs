@@ -83,7 +83,7 @@ pub(crate) async fn accept(listeners: &mut [Listener]) -> (TcpStream, SocketAddr
             Ok(accepted) => return accepted,
             Err(error) if is_connection_error(&error) => {}
             Err(error) => {
-                tracing::warn!(target: "doudou_rt::server::accept", "couldn't accept a connection: {error}");
+                tracing::warn!("couldn't accept a connection: {error}");
                 sleep(ACCEPT_RETRY_DELAY).await;
             }
         }

@@ -61,7 +61,7 @@ pub(crate) fn serve(
                 serve_http(stream, Some(version), connection.clone(), layers, guard).await;
             }
             Ok(None) => {}
-            Err(error) => tracing::debug!(target: "doudou_rt::server::connection", peer = %connection.peer, %error, "a handshake failed"),
+            Err(error) => tracing::debug!(peer = %connection.peer, %error, "a handshake failed"),
         }
     })
 }
@@ -109,7 +109,7 @@ async fn serve_http(
         }
     };
     if let Err(error) = result {
-        tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a connection ended with an error");
+        tracing::debug!(%peer, %error, "a connection ended with an error");
     }
 
     // After an upgrade, the application owns the socket. This task stays, so that the connection
@@ -132,7 +132,7 @@ fn detached_response(
     Some(Box::pin(async move {
         if let Err(error) = detached::send(body, io.into_inner()).await {
             let peer = service.steps.connection.peer;
-            tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a stream ended with an error");
+            tracing::debug!(%peer, %error, "a stream ended with an error");
         }
         // From now on, the socket would refuse writes.
         drop(service);

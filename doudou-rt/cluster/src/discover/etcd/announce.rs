@@ -9,9 +9,7 @@ use tokio::task::JoinSet;
 
 use super::{Etcd, EtcdError, Registration};
 use crate::discover::{Announce, OwnEndpoint};
-use crate::{Endpoint, EndpointState};
-
-const TARGET: &str = "doudou_rt::registry::discover::etcd::announce";
+use crate::{Endpoint, EndpointState, TARGET};
 
 impl Announce for Etcd {
     async fn announce(

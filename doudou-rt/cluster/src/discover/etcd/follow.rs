@@ -14,9 +14,7 @@ use super::super::last_known::LastKnown;
 use super::super::watched::Publisher;
 use super::connection::{Connected, Connection, within};
 use super::{EtcdFormat, Settings, value};
-use crate::Endpoint;
-
-const TARGET: &str = "doudou_rt::registry::discover::etcd::follow";
+use crate::{Endpoint, TARGET};
 
 /// Initial retry delay.
 pub(super) const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -17,8 +17,7 @@ use super::super::failures::{self, OutageReporter};
 use super::EtcdError;
 use super::connection::{Connected, Connection, within};
 use super::follow::{FIRST_RETRY_DELAY, MAX_RETRY_DELAY};
-
-const TARGET: &str = "doudou_rt::registry::discover::etcd::register";
+use crate::TARGET;
 
 /// Interval between checks that the key still exists.
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);

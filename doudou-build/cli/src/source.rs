@@ -1,7 +1,6 @@
 //! `doudou source`: shows or changes where a project gets the doudou crates.
 
 use std::collections::BTreeSet;
-use std::fs;
 
 use toml_edit::{Item, Key, Table, Value};
 
@@ -40,13 +39,6 @@ pub(crate) fn source(arguments: &arguments::SourceArguments) -> Result<Outcome> 
         let shown = files::shown(&file.path);
         file.save()?;
         output::line(format_args!("Changed {shown}"));
-    }
-    let dockerfile = fs::read_to_string(workspace.root.join("Dockerfile")).unwrap_or_default();
-    if dockerfile.contains("COPY --from=doudou [") {
-        output::warning(
-            "the Dockerfile copies the former checkout: delete it, and run `doudou new .` in its \
-             folder for a new one",
-        );
     }
     if let Some(warning) = CrateSource::local_warning(&origin) {
         output::warning(warning);

@@ -143,7 +143,7 @@ impl<'a> Project<'_, 'a> {
         if service.joins_cluster() {
             environment.insert("GDD_MODE".into(), "micro".into());
             environment.insert("GDD_MEM_PORT".into(), service.gossip_port().to_string());
-            environment.insert("GDD_MEM_SEED".into(), self.system.seeds(service, "", ""));
+            environment.insert("GDD_MEM_SEED".into(), self.system.seeds(service, ""));
             secret.insert(GOSSIP_KEY.into(), gossip_key.into());
         }
 

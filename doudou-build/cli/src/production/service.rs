@@ -23,7 +23,7 @@ const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
 /// Seconds between the end of the service's own timeouts and the kill.
 const MARGIN_SECONDS: u64 = 5;
 
-/// The comment in a manifest before its generated settings. Earlier releases wrote none.
+/// The comment in a manifest before its generated settings.
 pub(super) const GENERATED: &str = "# Start of the generated settings.";
 
 /// Environment variables by name.
@@ -150,15 +150,15 @@ impl<'a> System<'a> {
         [service].into_iter().chain(self.services.iter().filter(is_peer)).collect()
     }
 
-    /// Returns `GDD_MEM_SEED`: the `listed` seeds, the service's cluster, and the profile's seeds.
+    /// Returns `GDD_MEM_SEED`: the service's cluster, and the profile's seeds.
     /// A service's host is its name with `suffix`.
-    pub(super) fn seeds(&self, service: &Service<'a>, suffix: &str, listed: &str) -> String {
+    pub(super) fn seeds(&self, service: &Service<'a>, suffix: &str) -> String {
         let peers = self.cluster(service).into_iter();
         let peers =
             output::list(peers.map(|peer| format!("{}{suffix}:{}", peer.name, peer.gossip_port())));
         let of_profile =
             service.settings.public.get("GDD_MEM_SEED").map_or("", |entry| &entry.value);
-        let lists = [listed, &peers, of_profile];
+        let lists = [peers.as_str(), of_profile];
         let mut seeds = Vec::new();
         for seed in lists.iter().flat_map(|list| list.split(',')).map(str::trim) {
             if !seed.is_empty() && !seeds.contains(&seed) {
@@ -197,7 +197,7 @@ impl Service<'_> {
         }
     }
 
-    /// Returns the kind of workload to deploy. The manifest of an earlier release of this command
+    /// Returns the kind of workload to deploy. A Deployment without generated settings
     /// stays in use until `GDD_MODE` says otherwise.
     pub(super) fn kind(&self) -> Kind {
         let is_node = match dotenv::process("GDD_MODE").filter(|mode| !mode.trim().is_empty()) {

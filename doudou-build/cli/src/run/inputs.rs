@@ -122,7 +122,5 @@ impl Inputs {
 
 /// Returns the file in which cargo keeps what the build script with this `OUT_DIR` printed.
 fn script_output(out_dir: &Path) -> PathBuf {
-    let file = out_dir.with_file_name("run").join("stdout");
-    // A project with older doudou crates may pin a cargo before 1.100.
-    if file.exists() { file } else { out_dir.with_file_name("output") }
+    out_dir.with_file_name("run").join("stdout")
 }

@@ -51,12 +51,25 @@ fn a_second_service_gets_its_own_image() {
     folder.expect(0, &format!("{PUSH} -p orders"), &["Next: doudou deploy -p orders"]);
     assert_has(&calls_of(&folder, "docker")[0], &["--build-arg SERVICE=orders"]);
     assert_has(&folder.read("Cargo.lock"), &["name = \"orders\""]);
-    // The Dockerfile of an earlier release.
-    folder.write("Dockerfile", "ARG SERVICE\nCOPY --from=doudou Cargo.toml /");
-    let context = format!("--build-context doudou={}", repository().display());
-    folder.expect(2, "FAIL=build doudou push", &[&context, "run `doudou new .`"]);
+    folder.write("Dockerfile", "ARG SERVICE");
+    folder.expect(2, "FAIL=build doudou push", &["run `doudou new .`"]);
     folder.write("Dockerfile", "FROM scratch");
     folder.expect(2, "doudou push -p orders", &["the same image for all services"]);
+}
+
+#[test]
+fn no_image_named_doudou_is_pulled() {
+    let folder = Folder::project("shop");
+    let copy = "COPY --from=doudou Cargo.toml /";
+    folder.write("Dockerfile", &format!("FROM scratch\n{copy}"));
+    for command in ["doudou push", "doudou compose"] {
+        folder.expect(2, command, &["has `--from=doudou`", "run `doudou new .`"]);
+    }
+    assert!(calls_of(&folder, "docker build").is_empty());
+    for text in [format!("FROM scratch AS doudou\nFROM scratch\n{copy}"), format!("# {copy}")] {
+        folder.write("Dockerfile", &text);
+        folder.run(0, "doudou push");
+    }
 }
 
 #[test]

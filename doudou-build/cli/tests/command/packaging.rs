@@ -110,7 +110,7 @@ fn cargo_resolves_every_library_from_the_git_url_of_the_repository() {
     );
     let registries = format!("[dependencies]\ndoudou-registries.git = '{url}'");
     folder.replace("Cargo.toml", "[dependencies]", &registries);
-    // As earlier releases wrote it. The whole crate depends on the generator.
+    // A project may use the whole crate, which depends on the generator.
     folder.replace("Cargo.toml", r#"package = "doudou-ddl-codegen""#, "default-features = false");
     folder.replace("Cargo.toml", r#"features = ["db"#, r#"features = ["jobs", "db"#);
     let tree = folder.run(0, "cargo tree --prefix none");

@@ -190,12 +190,15 @@ fn the_services_of_a_workspace_form_one_cluster() {
         folder.expect(0, "doudou deploy -p orders", &[message]);
     }
 
-    // The manifest of an earlier release lists only itself, and has no key.
+    // This manifest has no generated settings, lists only itself, and has no key.
     folder.write("stock/.env.prod.local", "");
     folder.write("stock/stock_statefulset.yaml", include_str!("../data/released_statefulset.yaml"));
     exists(&folder, &json!({"kind": "Secret", "metadata": {"name": "stock"}}));
+    folder.expect(2, "doudou deploy -p stock", &["omits seeds", "add `,orders-nodes:7946`"]);
+    let seeds = "stock-nodes:7946,orders-nodes:7946";
+    folder.replace("stock/stock_statefulset.yaml", "stock-nodes:7946", seeds);
     folder.expect(0, "doudou deploy -p stock", &["the gossip of stock is not encrypted"]);
-    assert_has(&last(&folder, "StatefulSet").to_string(), &["stock-nodes:7946,orders-nodes:7946"]);
+    assert_has(&last(&folder, "StatefulSet").to_string(), &[seeds]);
 }
 
 #[test]
@@ -286,9 +289,14 @@ fn a_switch_of_manifests_loses_no_edit() {
         folder.expect(0, "doudou svc deploy", &["statefulset/shop replaces deployment/shop"]);
     }
 
-    // The new manifest may have a value of its own, and the old one may be of an earlier version.
-    let (earlier, _) = unedited[0].split_once("---\napiVersion: policy").unwrap();
-    folder.write(files[0], &earlier.replace("256Mi", "2Gi"));
+    // The removal of a document is an edit too.
+    let (without_budget, _) = unedited[0].split_once("---\napiVersion: policy").unwrap();
+    folder.write(files[0], without_budget);
+    folder.write(files[1], &unedited[1]);
+    folder.expect(2, "doudou svc deploy", &["lacks its edits", "poddisruptionbudget/shop"]);
+
+    // The new manifest may have a value of its own.
+    folder.write(files[0], &unedited[0].replace("256Mi", "2Gi"));
     folder.write(files[1], &unedited[1].replace("256Mi", "4Gi"));
     folder.run(0, "doudou svc deploy");
 

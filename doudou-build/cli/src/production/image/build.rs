@@ -12,10 +12,9 @@ use super::dockerfile::Dockerfile;
 use super::engine::Engine;
 use super::inputs::Inputs;
 use super::{outside, vendor};
-use crate::origin::Origin;
-use crate::outcome::{Failure, Result, failure};
+use crate::outcome::{Failure, Result};
 use crate::production::service::{Service, System};
-use crate::project::{Dependency, Package, Workspace};
+use crate::project::{Package, Workspace};
 use crate::{files, output, tools};
 
 /// Builds an image with the name of each chosen service.
@@ -51,9 +50,6 @@ pub(in crate::production) fn build(
             && dockerfile.takes("WORKSPACE")
         {
             words.extend(["--build-arg".to_owned(), format!("WORKSPACE={folder}")]);
-        }
-        if let Some(context) = checkout_context(dockerfile, service)? {
-            words.extend(["--build-context".to_owned(), context]);
         }
         words.push(files::relative(&workspace.root, &current));
 
@@ -162,19 +158,6 @@ fn find_windows_path(item: &Item) -> Option<&str> {
     children.find_map(|(_, child)| find_windows_path(child))
 }
 
-/// Returns the named context that the Dockerfiles of earlier releases copy doudou from.
-fn checkout_context(dockerfile: &Dockerfile, service: &Service<'_>) -> Result<Option<String>> {
-    if !dockerfile.text.contains("--from=doudou ") {
-        return Ok(None);
-    }
-    match service.package.doudou_crates().find_map(Dependency::origin) {
-        Some(Origin::Path(root)) => Ok(Some(format!("doudou={}", root.display()))),
-        // Without the context, docker would pull an unrelated image of this name.
-        _ => Err(failure!("the Dockerfile copies a checkout of doudou, but Cargo.toml uses none")
-            .help(replacement(dockerfile))),
-    }
-}
-
 /// Explains a failed build by an input that a Dockerfile without [`Inputs`] may lack.
 fn unreachable_input(workspace: &Workspace, dockerfile: &Dockerfile) -> Option<String> {
     if dockerfile.takes_inputs() {
@@ -187,11 +170,5 @@ fn unreachable_input(workspace: &Workspace, dockerfile: &Dockerfile) -> Option<S
     } else {
         "a git or private dependency".to_owned()
     };
-    Some(format!("if the builder can't read {input}, {}", replacement(dockerfile)))
-}
-
-/// Returns the advice on how to replace an outdated Dockerfile.
-fn replacement(dockerfile: &Dockerfile) -> String {
-    let path = files::shown(&dockerfile.path);
-    format!("delete {path} and .dockerignore, and run `doudou new .` in a service for current ones")
+    Some(format!("if the builder can't read {input}, {}", dockerfile.replacement()))
 }

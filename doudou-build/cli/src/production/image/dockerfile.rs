@@ -42,7 +42,7 @@ pub(in crate::production) fn needs_push(workspace: &Workspace) -> Result<bool> {
 /// The Dockerfile of a service: its own, or else that of the workspace.
 pub(in crate::production) struct Dockerfile {
     pub(in crate::production) path: PathBuf,
-    pub(super) text: String,
+    text: String,
 }
 
 impl Dockerfile {
@@ -54,6 +54,12 @@ impl Dockerfile {
             failure!("{} has no Dockerfile", package.name).help("run `doudou new .` in its folder")
         })?;
         let dockerfile = Self { path: path.clone(), text: TextFile::read(path)?.text };
+        // Docker would pull an unrelated image of this name.
+        if dockerfile.copies_from_image("doudou") {
+            let path = files::shown(path);
+            return Err(failure!("{path} has `--from=doudou`, but no stage of that name")
+                .help(dockerfile.replacement()));
+        }
         let is_shared = path.parent() != Some(package.folder());
         if is_shared && !dockerfile.takes("SERVICE") && workspace.services().count() > 1 {
             let path = files::shown(path);
@@ -81,6 +87,24 @@ impl Dockerfile {
             arguments.insert(0, ("SERVICE", service.package.binary(None)?.to_owned()));
         }
         Ok(arguments)
+    }
+
+    /// Returns the advice on how to replace the Dockerfile with the template.
+    pub(super) fn replacement(&self) -> String {
+        let path = files::shown(&self.path);
+        format!(
+            "delete {path} and .dockerignore, and run `doudou new .` in a service for current ones"
+        )
+    }
+
+    /// Whether the Dockerfile has `--from=NAME`, and no stage of that name.
+    fn copies_from_image(&self, name: &str) -> bool {
+        let code = self.text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        let words: Vec<&str> = code.flat_map(str::split_whitespace).collect();
+        let has_stage = words
+            .array_windows()
+            .any(|[word, next]| word.eq_ignore_ascii_case("AS") && next.eq_ignore_ascii_case(name));
+        !has_stage && words.iter().any(|word| word.strip_prefix("--from=") == Some(name))
     }
 
     /// Whether the Dockerfile declares a build argument.

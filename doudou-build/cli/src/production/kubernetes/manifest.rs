@@ -116,7 +116,7 @@ pub(super) fn settings<'a>(system: &System<'a>, service: &Service<'a>, kind: Kin
     variables.retain(|name, _| !["GDD_MODE", "GDD_MEM_PORT"].contains(&&**name));
     variables.retain(|name, _| fixed(service, kind).iter().all(|(fixed, _)| fixed != name));
     if kind == Kind::StatefulSet {
-        variables.insert("GDD_MEM_SEED".to_owned(), system.seeds(service, NODES, ""));
+        variables.insert("GDD_MEM_SEED".to_owned(), system.seeds(service, NODES));
         // A pod that hasn't joined gets no calls, so a rollout must wait for it. The only service of
         // a cluster has no callers, and a single pod of it would wait at each start.
         if system.cluster(service).len() > 1 {

@@ -5,10 +5,10 @@
 
 use serde_json::{Value, json};
 
-use super::documents::{SERVICE, digest, id, items, name, set, text};
+use super::documents::{SERVICE, digest, id, items, name, set};
 use super::loaded::Manifest;
-use super::manifest::{self, NODES};
-use super::variables::{check_root, warn_of_hidden};
+use super::manifest;
+use super::variables::{check_root, check_seeds, warn_of_hidden};
 use super::{template, workload};
 use crate::outcome::{Result, failure};
 use crate::production::service::{Kind, Service, System, Variables};
@@ -33,7 +33,7 @@ pub(super) fn adapt<'a>(
     routes: &[Value],
 ) -> Result<Adapted> {
     let has_generated = !service.has_plain_manifest(kind);
-    // A manifest of an earlier release has its defaults in `env`, and gets only the profile.
+    // A manifest without generated settings has its defaults in `env`, and gets only the profile.
     let variables = if has_generated {
         manifest::settings(system, service, kind)
     } else {
@@ -63,7 +63,7 @@ pub(super) fn adapt<'a>(
         .help("delete the file, and `doudou push` writes it again");
     let container = template::own_container(workload, &service.name).ok_or(no_container)?;
     if kind == Kind::StatefulSet {
-        add_seeds(system, service, container);
+        check_seeds(system, service, file, container)?;
     }
     if let Some(settings) = &settings {
         refer_to(container, name(settings));
@@ -132,17 +132,5 @@ fn refer_to(container: &mut Value, config_map: &str) {
         let first = json!({"configMapRef": {"name": config_map}});
         container["envFrom"] =
             [&first].into_iter().chain(items(&container["envFrom"])).cloned().collect();
-    }
-}
-
-/// Completes a list of seeds that the container sets itself, as those of earlier releases do.
-fn add_seeds<'a>(system: &System<'a>, service: &Service<'a>, container: &mut Value) {
-    let Some(variables) = container.get_mut("env").and_then(Value::as_array_mut) else { return };
-    let seeds = variables
-        .iter_mut()
-        .find(|variable| variable["name"] == "GDD_MEM_SEED" && variable["value"].is_string());
-    let Some(seeds) = seeds else { return };
-    if text(&seeds["value"]).contains(&format!("{}{NODES}", service.name)) {
-        seeds["value"] = system.seeds(service, NODES, text(&seeds["value"])).into();
     }
 }

@@ -156,7 +156,7 @@ pub(super) fn of_manifest(
 /// without the checks that were added with `#[expose]`. `wanted` is the result of [`comments`].
 fn check_pushed(manifest: &Manifest, wanted: &str) -> Result<()> {
     let text = fs::read_to_string(&manifest.file).context(&manifest.file)?;
-    // `push` notes the routes in the generated settings, which an earlier manifest lacks.
+    // `push` notes the routes in the generated settings, which a manifest may lack.
     if !text.contains(GENERATED) {
         return Ok(());
     }

@@ -24,8 +24,6 @@ struct Versions {
     edited: Fields,
 }
 
-/// Parts of the paths that the manifests of earlier versions lack without an edit.
-const ADDED_LATER: [&str; 2] = ["poddisruptionbudget/", "topologySpreadConstraints"];
 /// Maximum number of edits in the error.
 const SHOWN: usize = 8;
 
@@ -97,9 +95,7 @@ fn lost_edits(old: &Versions, new: &Versions) -> Vec<String> {
     for path in paths {
         let old_value = old.edited.get(path);
         let new_value = new.edited.get(path);
-        let predates_field =
-            old_value.is_none() && ADDED_LATER.iter().any(|part| path.contains(part));
-        let is_edit = old_value != old.unedited.get(path) && !predates_field;
+        let is_edit = old_value != old.unedited.get(path);
         let is_repeated = new_value == old_value;
         let is_replaced = new_value != new.unedited.get(path);
         if is_edit && !is_repeated && !is_replaced {

@@ -95,6 +95,29 @@ pub(super) fn check_root(service: &Service<'_>, file: &str, container: &Value) -
     Ok(())
 }
 
+/// Refuses seeds in the container's `env` that list the service, but omit a part of its cluster.
+/// They replace the generated seeds, so the cluster could split.
+pub(super) fn check_seeds<'a>(
+    system: &System<'a>,
+    service: &Service<'a>,
+    file: &str,
+    container: &Value,
+) -> Result<()> {
+    let Some(variable) = env_entry(container, "GDD_MEM_SEED") else { return Ok(()) };
+    let listed = text(&variable["value"]);
+    if !listed.contains(&format!("{}{}", service.name, manifest::NODES)) {
+        return Ok(());
+    }
+    let wanted = system.seeds(service, manifest::NODES);
+    let is_listed = |seed: &str| listed.split(',').any(|item| item.trim() == seed);
+    let missing: Vec<&str> = wanted.split(',').filter(|seed| !is_listed(seed)).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(failure!("GDD_MEM_SEED in {file} omits seeds of the service's cluster")
+        .help(format!("add `,{}` to its value there", missing.join(","))))
+}
+
 /// Returns the value of an entry of `env`, in which `$$` stands for `$`.
 fn unescaped_value(variable: &Value) -> String {
     text(&variable["value"]).replace("$$", "$")

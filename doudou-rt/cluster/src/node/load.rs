@@ -3,6 +3,8 @@
 use std::fs;
 use std::time::Duration;
 
+use crate::TARGET;
+
 /// Minimum interval between weight updates.
 pub(super) const MIN_UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -32,7 +34,7 @@ impl Load {
             if !self.has_warned {
                 self.has_warned = true;
                 tracing::warn!(
-                    target: super::TARGET,
+                    target: TARGET,
                     "this system has no /proc/stat, so the node's weight ignores the CPU load; \
                      set GDD_WEIGHT for a fixed weight"
                 );

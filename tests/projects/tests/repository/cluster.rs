@@ -16,14 +16,14 @@ fn visit(path: &Path, check: &impl Fn(&Path, &str)) {
 
 /// A line with the default target would escape filters for `doudou_rt::registry`.
 #[test]
-fn every_log_line_has_a_released_target() {
+fn every_log_line_has_the_target_of_the_cluster() {
     visit(&root().join("doudou-rt/cluster/src"), &|path, text| {
         for call in text.split("tracing::").skip(1) {
             let (_, arguments) = call.split_once("!(").unwrap();
-            assert!(arguments.trim_start().starts_with("target:"), "{}", path.display());
+            assert!(arguments.trim_start().starts_with("target: TARGET"), "{}", path.display());
         }
         for value in text.split("const TARGET: &str = ").skip(1) {
-            assert!(value.starts_with("\"doudou_rt::registry"), "{}", path.display());
+            assert!(value.starts_with("\"doudou_rt::registry\""), "{}", path.display());
         }
     });
 }

@@ -66,8 +66,8 @@ fn an_exposed_node_without_a_key_logs_a_warning() {
 }
 
 #[test]
-fn log_filters_select_the_cluster_by_its_released_targets() {
-    let filter = ("RUST_LOG", "doudou_rt::registry::core::join=warn");
+fn log_filters_select_the_cluster_by_its_target() {
+    let filter = ("RUST_LOG", "doudou_rt::registry=warn");
     let ip = new_ip();
     let mut node = Node::spawn(&ip, "a", &format!("{ip}:7947"), &[filter]);
     node.wait_for_log("couldn't join");

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{Folder, assert_has, repository};
+use crate::support::{Folder, assert_has};
 
 pub(crate) const PUSH: &str = "doudou push -r registry.example.com/team --ver 2";
 

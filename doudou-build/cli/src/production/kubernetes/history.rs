@@ -15,7 +15,7 @@ use crate::outcome::{Result, failure};
 use crate::output;
 
 /// The annotation of a workload with the name of its release's copy of the service's secret. It is
-/// no field of a record, because earlier versions of this command drop unknown fields.
+/// no field of a record, because the command of 0.1.10 drops unknown fields.
 pub(super) const SECRET: &str = "doudou/secret";
 const KEY: &str = "releases.json";
 /// The key of [`History::images`].
@@ -281,7 +281,7 @@ impl History {
     }
 
     /// Keeps the present values of the service's secret for the releases that read it directly, such
-    /// as those of earlier versions of this command.
+    /// as those that 0.1.10 has recorded.
     pub(super) fn preserve_secret(&mut self, secret: &Secret) -> Result<()> {
         let is_direct = |record: &Record| template::reads_secret(&record.workload, &secret.name);
         let Some(good) = self.good().filter(|good| is_direct(good)) else { return Ok(()) };

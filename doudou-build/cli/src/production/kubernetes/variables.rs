@@ -7,7 +7,7 @@ use super::manifest::{self, GOSSIP_SECRET};
 use super::secret::Secret;
 use crate::outcome::{Result, failure};
 use crate::production::database;
-use crate::production::service::{Kind, Service, Variables};
+use crate::production::service::{Kind, Service, System, Variables};
 use crate::production::settings::{self, Settings};
 use crate::{files, output};
 

@@ -73,7 +73,7 @@ class Doudou:
         replace(api / "Cargo.toml", f'"{self.name}"', f'"{self.name}-api"')
         replace(manifest, r"\[build-dependencies\].*?\n\n", "")
         settings = f'[workspace]\n[package.metadata.doudou]\ndeclarations = "api"\n[dependencies]\n{self.name}-api = {{ path = "api" }}'
-        replace(manifest, r"\[package.metadata.doudou\].*\[dependencies\]", settings)
+        replace(manifest, r"\[dependencies\]", settings)
         exports = f"pub use {self.name}::App;\npub use {self.name}_api::{{api, dao, domain, svc}};\n"
         (self.folder / "src/lib.rs").write_text(f"mod {self.name};\n\n{exports}")
         return self

@@ -249,19 +249,6 @@ def upgrade(lab):
 
 
 @scenario
-def without_the_edition(lab):
-    for version in ["v0", "v1"]:
-        lab.push(version, "-p orders")
-        shell("doudou deploy -p orders")
-    lab.push("v0", "-p orders")
-    edition = 'edition = "2027"'
-    replace("orders/Cargo.toml", edition, f"# {edition}")
-    shell("doudou deploy -p orders", "warning", "is out of date")
-    replace("orders/Cargo.toml", f"# {edition}", edition)
-    assert {release[0] for release in lab.releases("orders")} == {"v0"}
-
-
-@scenario
 def whole_manifest(lab):
     path = MANIFESTS["orders"]
     lab.push("v0", "-p orders")

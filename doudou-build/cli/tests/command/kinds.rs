@@ -9,14 +9,13 @@ use crate::support::{Folder, assert_has};
 /// The name of a kind of project, and the function that creates and enters one of that name.
 type Kind = (&'static str, fn(&str) -> Folder);
 
-const KINDS: [Kind; 7] = [
+const KINDS: [Kind; 6] = [
     ("fresh", Folder::project),
     ("reversed", from_a_database),
     ("imported", imported),
     ("wrapped", with_an_envelope),
     ("rented", with_tenants),
     ("member", in_a_workspace),
-    ("older", without_the_edition),
 ];
 
 /// The name of a command, and the function that runs it in the project of a name.
@@ -145,12 +144,6 @@ impl Rented for App {
 fn in_a_workspace(name: &str) -> Folder {
     let mut folder = Folder::workspace(&[name, "neighbour"]);
     folder.current.push(name);
-    folder
-}
-
-fn without_the_edition(name: &str) -> Folder {
-    let folder = Folder::project(name);
-    folder.replace("Cargo.toml", "edition = \"2027\"", "");
     folder
 }
 

@@ -332,7 +332,7 @@ fn each_mistake_of_the_move_is_named() {
         (key, "declarations = [\"api\", \"b\"]", "has several values"),
         (
             key,
-            "declarations = \"api\"\nwide-columns = true",
+            "declarations = \"api\"\nwide-columns = false",
             "`wide-columns` has no effect in shop",
         ),
         ("shop-api = { path = \"api\" }", "", "doesn't depend on shop-api"),

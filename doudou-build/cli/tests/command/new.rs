@@ -13,7 +13,7 @@ fn existing_files_stay() {
     folder.expect(0, "doudou svc init shop", &["kept: .env\n", "17 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
-    assert_has(&folder.read("shop/Cargo.toml"), &["edition = \"2027\""]);
+    assert!(!folder.read("shop/Cargo.toml").contains("metadata"));
     assert_has(&folder.read("shop/Dockerfile"), &[" GDD_LOAD_SHEDDING=on DB_TIMEOUT_MS=30000\n"]);
     folder.run(0, r#"grep -F "rust:$(rustc -V | cut -d' ' -f2 | grep -v -e -)" shop/Dockerfile"#);
     folder.write("shop/.gitignore", "/target");

@@ -42,8 +42,6 @@ fn a_deployment_names_its_database_and_refuses_two() {
     folder.calls();
     folder.expect(2, "doudou deploy", &["two databases", "DB_HOST in .env.prod is `other`"]);
     assert!(folder.calls().iter().all(|call| !call.contains(" apply")));
-    folder.replace("Cargo.toml", "edition = \"2027\"", "");
-    folder.expect(0, "doudou deploy", &["warning: two databases", named]);
 }
 
 #[test]
@@ -305,9 +303,6 @@ fn a_switch_of_manifests_loses_no_edit() {
     folder.run(0, "doudou manifests");
     folder.write(".env.prod", "GDD_MODE=micro");
     folder.expect(2, "doudou manifests", &["lacks its edits"]);
-
-    folder.replace("Cargo.toml", "edition = \"2027\"", "");
-    folder.expect(0, "doudou svc deploy", &["warning", "lacks its edits"]);
 }
 
 #[test]

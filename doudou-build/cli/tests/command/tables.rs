@@ -42,7 +42,7 @@ fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
 }
 
 #[test]
-fn diff_reports_the_additions_that_the_edition_refuses() {
+fn diff_reports_the_additions_that_a_sync_refuses() {
     let folder = Folder::project("enumshop");
     let book = "src/domain/book.rs";
     let price = "    pub price: u32,\n";
@@ -65,8 +65,6 @@ fn diff_reports_the_additions_that_the_edition_refuses() {
     ] {
         folder.replace(book, stock, &fields);
         folder.expect(code, "doudou diff", &[text]);
-        folder.replace("Cargo.toml", "edition = \"2027\"", "");
-        folder.expect(0, "doudou diff", &["0 breaking"]);
         folder.run(0, "git checkout -q .");
     }
 }

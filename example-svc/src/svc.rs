@@ -74,7 +74,7 @@ pub enum UserError {
 
     /// The database failed. Callers get status 500 only; the cause is logged.
     #[error("the database failed")]
-    Storage(#[from] sqlx::Error),
+    Storage(#[source] doudou_rt::db::Error),
 }
 
 /// Responds to a violated rule with [`UserError::Invalid`] instead of the default 400.

@@ -25,8 +25,8 @@ pub struct Users {
 
 impl Users {
     /// Uses a database that has the tables of [`domain`].
-    pub fn new(db: impl Into<Db>) -> Self {
-        Self { db: db.into() }
+    pub fn new(db: Db) -> Self {
+        Self { db }
     }
 }
 
@@ -125,7 +125,7 @@ fn not_found(id: u64) -> impl Fn(db::Error) -> UserError {
 
 impl From<db::Error> for UserError {
     fn from(error: db::Error) -> Self {
-        Self::Storage(std::io::Error::other(error).into())
+        Self::Storage(error)
     }
 }
 

@@ -1,12 +1,8 @@
 //! Opens the database, brings its tables up to date, and adds sample users to a new one.
 
-mod sqlx_pool;
-
 use chrono::{TimeZone as _, Utc};
 use doudou_rt::config;
 use doudou_rt::db::{self, Db, Options, SyncMode};
-#[doc(hidden)]
-pub use sqlx_pool::{OpenError, check, open};
 
 use crate::dao::{self, user};
 use crate::domain::Dept;

@@ -1,92 +1,88 @@
-//! Opening the database, through the interface of version 0.1.0.
+//! Opening the database.
 
 use std::path::{Path, PathBuf};
 
-use example_svc::database::{DEFAULT_URL, OpenError, open};
+use doudou_rt::db::{self, Db, Options, SyncMode};
+use example_svc::database::connect;
 use example_svc::svc::{Dept, NewUser, PageQuery, User, Usersvc as _};
 use example_svc::users::Users;
-use sqlx::SqlitePool;
 
-/// An empty folder of this name.
-fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+/// Returns the path of a database file in an empty folder of this name.
+fn file(folder: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(folder);
     if folder.exists() {
         std::fs::remove_dir_all(&folder).unwrap();
     }
     std::fs::create_dir_all(&folder).unwrap();
-    folder
+    folder.join("users.db")
 }
 
-fn url(file: &Path) -> String {
-    format!("sqlite://{}?mode=rwc", file.display())
+async fn open(file: &Path) -> db::Result<Db> {
+    let mut options = Options::new(&format!("sqlite://{}?mode=rwc", file.display()))?;
+    options.sync = SyncMode::Apply;
+    connect(options).await
 }
 
-async fn count(pool: &SqlitePool) -> i64 {
-    sqlx::query_scalar("SELECT count(*) FROM users").fetch_one(pool).await.unwrap()
+async fn all_users(db: &Db) -> Vec<User> {
+    Users::new(db.clone()).page_users(PageQuery::default()).await.unwrap().items
 }
 
 #[tokio::test]
 async fn a_new_file_is_filled_once() {
-    let url = url(&folder("filled_once").join("users.db"));
+    let file = file("filled_once");
 
-    let pool = open(&url).await.unwrap();
-    assert_eq!(count(&pool).await, 5);
-    sqlx::query("DELETE FROM users").execute(&pool).await.unwrap();
-    pool.close().await;
+    let db = open(&file).await.unwrap();
+    let sample = all_users(&db).await;
+    assert_eq!(sample.len(), 5);
+    for user in sample {
+        Users::new(db.clone()).delete_user(user.id).await.unwrap();
+    }
+    db.close().await;
 
-    let pool = open(&url).await.unwrap();
-    assert_eq!(count(&pool).await, 0);
+    assert_eq!(all_users(&open(&file).await.unwrap()).await.len(), 0);
 }
 
 #[tokio::test]
 async fn two_that_open_a_new_file_together_both_succeed() {
-    let url = url(&folder("opened_together").join("users.db"));
-    let (one, other) = tokio::join!(open(&url), open(&url));
-    assert_eq!(count(&one.unwrap()).await, 5);
-    assert_eq!(count(&other.unwrap()).await, 5);
-}
-
-#[tokio::test]
-async fn an_open_error_names_the_file_and_the_fix() {
-    let file = folder("not_opened").join("missing").join("users.db");
-    let error = open(&url(&file)).await.unwrap_err().to_string();
-    assert!(error.contains(std::path::absolute(file).unwrap().to_str().unwrap()), "{error}");
-    assert!(error.contains("set DB_URL"), "{error}");
+    let file = file("opened_together");
+    let (one, other) = tokio::join!(open(&file), open(&file));
+    assert_eq!(all_users(&one.unwrap()).await.len(), 5);
+    assert_eq!(all_users(&other.unwrap()).await.len(), 5);
 }
 
 #[tokio::test]
 async fn a_file_that_is_no_database_is_left_alone() {
-    let file = folder("no_database").join("users.db");
-    std::fs::write(&file, "a shopping list, and a longer one at that").unwrap();
-    let error = open(&url(&file)).await.unwrap_err();
-    assert!(matches!(error, OpenError::File { .. }), "{error}");
-    assert_eq!(
-        std::fs::read_to_string(&file).unwrap(),
-        "a shopping list, and a longer one at that"
-    );
-}
-
-#[tokio::test]
-async fn a_url_of_another_database_is_refused() {
-    for url in ["postgres://localhost/users", "users.db", "sqlite://users.db?mode=x"] {
-        let error = open(url).await.unwrap_err();
-        assert!(matches!(error, OpenError::Url(_)), "{error}");
-        assert!(error.to_string().contains(DEFAULT_URL), "{error}");
-    }
+    let file = file("no_database");
+    let text = "a shopping list, and a longer one at that";
+    std::fs::write(&file, text).unwrap();
+    assert!(open(&file).await.is_err());
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), text);
 }
 
 #[tokio::test]
 async fn a_database_of_version_0_1_0_keeps_every_row() {
-    let file = folder("released").join("users.db");
+    let file = file("released");
     std::fs::write(&file, include_bytes!("users-0.1.0.sqlite")).unwrap();
-    let old = SqlitePool::connect(&url(&file)).await.unwrap();
-    let before: Vec<User> = sqlx::query_as("SELECT * FROM users").fetch_all(&old).await.unwrap();
-    assert_eq!(before.iter().map(|user| user.id).collect::<Vec<_>>(), [1, 3, 4, 5, 6, 7]);
-    old.close().await;
+    let stored = [
+        (1, "Ada", Some("ada@example.com"), Dept::Engineering, "2026-01-05T09:00:00Z"),
+        (3, "Katherine", None, Dept::Sales, "2026-02-02T09:00:00Z"),
+        (4, "Margaret", None, Dept::Support, "2026-03-02T09:00:00Z"),
+        (5, "Radia", None, Dept::Engineering, "2026-03-09T09:00:00Z"),
+        (6, "Émilie du Châtelet", Some("emilie@example.com"), Dept::Sales, "2026-12-18T15:20:11Z"),
+        (7, "李雷", None, Dept::Support, "2026-12-18T15:20:11Z"),
+    ];
+    let stored = stored.map(|(id, name, email, dept, created_at)| User {
+        id,
+        name: name.to_owned(),
+        email: email.map(str::to_owned),
+        dept,
+        created_at: created_at.to_owned(),
+    });
 
     for next_id in [8, 9] {
-        let users = Users::new(open(&url(&file)).await.unwrap());
-        assert_eq!(users.page_users(PageQuery::default()).await.unwrap().items, before);
+        let db = open(&file).await.unwrap();
+        assert_eq!(all_users(&db).await, stored);
+        let users = Users::new(db);
         let hedy = NewUser { name: "Hedy".to_owned(), email: None, dept: Dept::Sales };
         assert_eq!(users.post_user(hedy).await.unwrap().id, next_id);
         users.delete_user(next_id).await.unwrap();

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use doudou_http_tests::cases::kitchen_sink::api::ShopServer;
 use doudou_http_tests::shop::{Door, Memory};
+use doudou_rt::db::{Options, SyncMode};
 use doudou_rt::{Config, Server, Service};
 use example_svc::database;
 use example_svc::users::Users;
@@ -98,7 +99,9 @@ impl Served {
 
 async fn users() -> impl Service {
     let url = format!("sqlite:{}?mode=rwc", process::home().join("users.db").display());
-    UsersvcServer::new(Users::new(database::open(&url).await.unwrap()))
+    let mut options = Options::new(&url).unwrap();
+    options.sync = SyncMode::Apply;
+    UsersvcServer::new(Users::new(database::connect(options).await.unwrap()))
 }
 
 async fn shop() -> impl Service {

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use doudou_http_tests::cases::kitchen_sink::api::ShopServer;
 use doudou_http_tests::cases::ordinary::{api::OrdinaryServer, svc::Ordinary};
 use doudou_http_tests::shop::{Door, Memory};
-use doudou_rt::db::Db;
+use doudou_rt::db::{Db, Options, SyncMode};
 use doudou_rt::{
     Authenticate, Caller, Config, Context, Credentials, Download, Error, EventStream, Result,
     Server, Upload,
@@ -35,7 +35,9 @@ impl Served {
     /// Starts a server that also serves the folder `site` under `/site/`.
     pub(super) fn start(site: &'static Path) -> Self {
         let runtime = Runtime::new().unwrap();
-        let db = runtime.block_on(database::open("sqlite::memory:")).unwrap();
+        let mut options = Options::new("sqlite::memory:").unwrap();
+        options.sync = SyncMode::Apply;
+        let db = runtime.block_on(database::connect(options)).unwrap();
         let keys = runtime.block_on(Db::connect("sqlite::memory:")).unwrap();
         runtime.block_on(doudou_rt::jobs::prepare(&keys)).unwrap();
         let app = App { site, restart: Arc::default(), db: keys, runs: Arc::default() };

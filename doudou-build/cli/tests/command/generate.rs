@@ -55,6 +55,31 @@ mod inner {
 }
 
 #[test]
+fn an_edition_in_the_manifest_has_no_effect_and_no_warning() {
+    let folder = Folder::project("shop");
+    folder.replace("src/domain/book.rs", "price: u32", "price: rust_decimal::Decimal");
+    let manifest = folder.read("Cargo.toml");
+    let service = folder.read("src/svc.rs");
+    let guarded = "#[security(bearer)]\n    async fn get_me(&self) -> doudou_rt::Result<u8>;";
+    let outputs = |settings: &str| {
+        folder.write("Cargo.toml", &format!("{manifest}\n{settings}"));
+        folder.write("src/svc.rs", &service);
+        let accepted = folder.run(0, "doudou generate --check && doudou ddl plan");
+        assert!(!accepted.contains("warning"), "{settings}: {accepted}");
+        // Beside a guarded method, the others must declare their access.
+        folder.replace("src/svc.rs", "pub trait Shop {", &format!("pub trait Shop {{\n{guarded}"));
+        let refused = folder.run(2, "doudou generate --check");
+        assert_has(&refused, &["#[security(none)]"]);
+        [accepted, refused]
+    };
+    let without_line = outputs("");
+    for edition in ["2027", "1999"] {
+        let line = format!("[package.metadata.doudou]\nedition = \"{edition}\"\n");
+        assert_eq!(outputs(&line), without_line, "{edition}");
+    }
+}
+
+#[test]
 fn the_findings_of_a_build_are_reported() {
     let folder = shop();
     let method = "async fn get_sum(&self, from: u8, to: u8) -> doudou_rt::Result<u8>";

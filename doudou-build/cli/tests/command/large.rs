@@ -51,10 +51,15 @@ fn moved(folder: Folder, name: &'static str) -> Folder {
         let omitted = if is_member { "+[workspace]\n+\n" } else { "" };
         steps.map(|block| block.replace(omitted, "")).collect()
     });
-    let manifest = folder.read("Cargo.toml");
-    let (before, settings) = manifest.split_once("declarations = \"api\"\n").unwrap();
-    let after = &settings[settings.find("\n[").unwrap()..];
-    folder.write("Cargo.toml", &format!("{before}declarations = \"api\"\n{after}"));
+    // The page says to delete the settings that the manifest had before, which come first.
+    let mut manifest = folder.read("Cargo.toml");
+    let header = "[package.metadata.doudou]";
+    if manifest.matches(header).count() > 1 {
+        let start = manifest.find(header).unwrap();
+        let length = manifest[start..].find("\n[").unwrap();
+        manifest.replace_range(start..=start + length, "");
+        folder.write("Cargo.toml", &manifest);
+    }
     folder
 }
 
@@ -332,7 +337,7 @@ fn each_mistake_of_the_move_is_named() {
         (key, "declarations = [\"api\", \"b\"]", "has several values"),
         (
             key,
-            "declarations = \"api\"\nwide-columns = false",
+            "declarations = \"api\"\nwide-columns = true",
             "`wide-columns` has no effect in shop",
         ),
         ("shop-api = { path = \"api\" }", "", "doesn't depend on shop-api"),

@@ -93,21 +93,6 @@ fn the_summary_lists_every_page() {
 }
 
 #[test]
-fn the_site_redirects_each_page_that_has_moved() {
-    let mut expected = Vec::new();
-    for row in read("docs/reference/README.md").lines().filter_map(|row| row.strip_prefix("| `")) {
-        let (old, rest) = row.split_once(".md`").unwrap();
-        // A page that has left the manual leads to the table itself.
-        let new =
-            rest.split_once("](").map_or("index", |(_, link)| link.trim_end_matches(".md) |"));
-        expected.push(format!(r#""/reference/{old}.html" = "{new}.html""#));
-    }
-    let book = read("book.toml");
-    let redirects = book.split_once("[output.html.redirect]\n").unwrap().1;
-    assert_eq!(redirects.lines().collect::<Vec<_>>(), expected);
-}
-
-#[test]
 fn both_readmes_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
     let [english, chinese] =

@@ -35,7 +35,7 @@ fn parts() -> Vec<(String, Vec<Entry>)> {
         let entries = &mut parts.last_mut().unwrap().1;
         if path.ends_with("_zh.md") {
             write!(entries.last_mut().unwrap().topics, " ([中文]({path}))").unwrap();
-        } else if !path.ends_with("README.md") {
+        } else if path != "README.md" {
             let page = read(format!("docs/{path}"));
             let Some(topics) = topics.captures(&page) else {
                 panic!("docs/{path} needs a line `<!-- Topics: … -->` below its title");

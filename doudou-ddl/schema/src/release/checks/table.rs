@@ -133,7 +133,7 @@ pub(super) const CHECKS: &[Check] = &[
     },
     Check {
         name: "destroyed-source",
-        finds: "A change that destroys what a `fill` still reads, and that [can't wait](../../doudou-rt/db/src/db/sync/backfills.md#Release.the-order-of-backfills-and-drops) for it.",
+        finds: "A change that destroys what a `fill` still reads, and that [can't wait](../../doudou-rt/db/src/db/sync/backfills.md#the-order-of-backfills-and-drops \"Release\") for it.",
         command: REFUSAL,
         service: REFUSAL,
         test: Test::Database(Phase::Plan, |review| Box::pin(sources::destroyed(review))),

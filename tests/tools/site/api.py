@@ -3,17 +3,23 @@
 
 usage: api.py SITE_FOLDER RUSTDOC_FOLDER
 
-The manual links to source files, which a git host shows: `../doudou-rt/db/src/db/read.rs#Db.get`.
-The fragment names an item or a module, and then a method or a heading of its documentation.
+The manual links to source files, which a git host shows, and a link's title names the item:
+
+    [text](../doudou-rt/db/src/db/handle.rs#L105 "Db::from_env")
+    [text](../doudou-rt/db/src/query/select.rs#L40 "Query#limits")
+    [text](../doudou-rt/db/src/db/round_trips.md#batched-reads "Db")
 """
 
 import re
 import shutil
 import sys
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
-LINK = re.compile(r'href="(?:\.\./)+(doudou-[^"#]+)#(\w+)\.?([\w-]*)"')
+LINK = re.compile(
+    r'href="(?:\.\./)+(?P<source>doudou-[^"#]+)(?:#L\d+|#(?P<heading>[^"]+))?"'
+    r' title="(?P<name>\w+)(?:(?:::|#)(?P<member>[\w-]+))?"'
+)
 MANUAL_LINK = re.compile(r'href="(?:\.\./)+docs/([^"]+)\.md"')
 # The first folder that matches gives the crate that documents a source file.
 CRATES = {
@@ -48,6 +54,12 @@ def api_path(rustdoc: Path, source: str, name: str, member: str) -> str:
     return f"{page}#{'method.' * is_method}{member}".rstrip("#")
 
 
+def link_to_api(rustdoc: Path, root: str, link: re.Match[str]) -> str:
+    """Returns the attribute that replaces a match of `LINK`. `root` leads to the site's root."""
+    member = link["member"] or link["heading"] or ""
+    return f'href="{root}api/{api_path(rustdoc, link["source"], link["name"], member)}"'
+
+
 def link_to_manual(site: Path, front_page: Path) -> None:
     """Points the links of a crate's front page to the site, instead of the files in `docs`."""
     text = front_page.read_text(encoding="utf-8")
@@ -61,7 +73,7 @@ def main(site: Path, rustdoc: Path) -> None:
     for page in site.rglob("*.html"):
         root = "../" * (len(page.relative_to(site).parts) - 1)
         text = page.read_text(encoding="utf-8")
-        text = LINK.sub(lambda link: f'href="{root}api/{api_path(rustdoc, *link.groups())}"', text)
+        text = LINK.sub(partial(link_to_api, rustdoc, root), text)
         page.write_text(text, encoding="utf-8")
     shutil.copytree(rustdoc, site / "api", ignore=shutil.ignore_patterns(".lock"))
     for crate in set(CRATES.values()):

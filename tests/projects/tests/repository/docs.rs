@@ -1,86 +1,11 @@
-//! Links and repeated facts in the Markdown files.
+//! Facts that the Markdown files repeat from each other or from the code.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use regex::Regex;
 
+use crate::repository::links::links;
 use crate::repository::{files, read, root};
-
-/// Returns the anchor that GitHub gives a heading.
-fn anchor(heading: &str) -> String {
-    let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
-    title.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
-}
-
-/// Returns the targets of a page's links and pictures, except URLs.
-fn links(page: impl AsRef<Path>) -> Vec<String> {
-    let prose: String = read(page).split("```").step_by(2).collect();
-    let links = prose.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
-    links.filter(|link| !link.contains(':')).map(str::to_owned).collect()
-}
-
-/// Whether a link of the manual leads to the documentation in a crate's source.
-fn is_of_api(link: &str) -> bool {
-    link.starts_with("../") && link.contains("../doudou-") && link.contains('#')
-}
-
-/// Whether a source file has what a fragment such as `Db.get` or `Jwt.id-tokens` names.
-fn documents(source: &str, fragment: &str) -> bool {
-    let Some((_, member)) = fragment.split_once('.') else {
-        // A crate or a module needn't name itself.
-        return !fragment.starts_with(char::is_uppercase) || source.contains(fragment);
-    };
-    source.lines().map(|line| line.trim_start_matches([' ', '/', '!'])).any(|line| {
-        line.starts_with('#') && anchor(line) == member
-            || line.split(['(', '<']).any(|part| part.ends_with(&format!("fn {member}")))
-    })
-}
-
-#[test]
-fn no_link_needs_the_crates_to_be_published() {
-    let pages = files(root(), "md").into_iter();
-    let pages: Vec<_> = pages.filter(|page| read(page).contains("docs.rs/doudou")).collect();
-    assert!(pages.is_empty(), "link to the source instead: {pages:#?}");
-}
-
-#[test]
-fn links_lead_to_existing_files_and_headings() {
-    let mut broken = Vec::new();
-    for page in files(root(), "md") {
-        for link in links(&page) {
-            let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
-            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
-            let is_heading = |line: &str| line.starts_with('#') && anchor(line) == heading;
-            let has_anchor = || {
-                if is_of_api(&link) {
-                    documents(&read(&target), heading)
-                } else {
-                    heading.is_empty() || read(&target).lines().any(is_heading)
-                }
-            };
-            if !target.exists() || !has_anchor() {
-                broken.push(format!("{}: {link}", page.display()));
-            }
-        }
-    }
-    assert!(broken.is_empty(), "{broken:#?}");
-}
-
-/// The book has only the files in `docs`, and renames `README.md` to `index.html`. Links to the
-/// API become links to its own API pages.
-#[test]
-fn the_links_of_the_manual_work_in_the_book() {
-    let docs = root().join("docs").canonicalize().unwrap();
-    for page in files(&docs, "md").iter().filter(|page| !page.ends_with("SUMMARY.md")) {
-        for link in links(page).iter().filter(|link| !link.starts_with('#') && !is_of_api(link)) {
-            let target = page.with_file_name(link.split('#').next().unwrap());
-            let target = target.canonicalize().unwrap_or(target);
-            let works = target.starts_with(&docs) && !target.ends_with("README.md");
-            assert!(works, "{}: write the path {link} instead of a link", page.display());
-        }
-    }
-}
 
 #[test]
 fn the_summary_lists_every_page() {
@@ -88,7 +13,8 @@ fn the_summary_lists_every_page() {
     let links = links(docs.join("SUMMARY.md"));
     for page in files(&docs, "md") {
         let page = page.strip_prefix(&docs).unwrap().to_str().unwrap().to_owned();
-        assert!(page == "SUMMARY.md" || links.contains(&page), "docs/SUMMARY.md lacks {page}");
+        let is_listed = links.iter().any(|link| link.file == page);
+        assert!(page == "SUMMARY.md" || is_listed, "docs/SUMMARY.md lacks {page}");
     }
 }
 
@@ -98,12 +24,11 @@ fn both_readmes_have_the_same_code_and_links() {
     let [english, chinese] =
         readmes.each_ref().map(|readme| readme.split("```").skip(1).step_by(2));
     assert_eq!(english.collect::<Vec<_>>(), chinese.collect::<Vec<_>>());
-    let in_english = |link: &String| link.replace("_zh.md", ".md");
-    let [english, chinese] = ["README.md", "README_zh.md"].map(links);
-    assert_eq!(
-        english.iter().map(in_english).collect::<Vec<_>>(),
-        chinese.iter().map(in_english).collect::<Vec<_>>()
-    );
+    let [mut english, mut chinese] = ["README.md", "README_zh.md"].map(links);
+    for link in english.iter_mut().chain(&mut chinese) {
+        link.file = link.file.replace("_zh.md", ".md");
+    }
+    assert_eq!(english, chinese);
 }
 
 #[test]

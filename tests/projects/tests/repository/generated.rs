@@ -5,6 +5,7 @@ use std::path::Path;
 
 use regex::{Captures, Regex};
 
+use crate::repository::links::with_current_lines;
 use crate::repository::{files, read, root};
 
 const ASSISTANTS_INTRODUCTION: &str = "# doudou
@@ -77,16 +78,17 @@ fn assert_current(path: &Path, expected: &str) {
     }
 }
 
+/// One test does all three, because tests that bless the same page would overwrite each other.
 #[test]
-fn the_index_and_the_tables_of_the_pages_are_current() {
+fn the_index_the_tables_and_the_line_anchors_of_the_pages_are_current() {
     let part = Regex::new(r"(?s)(<!-- (index|table): (.*?) -->\n).*?<!-- /").unwrap();
-    for path in files(&root().join("docs"), "md") {
+    for path in files(root(), "md") {
         let page = read(&path);
         let expected = part.replace_all(&page, |found: &Captures<'_>| {
             let content = if &found[2] == "index" { index() } else { table(&found[3]) };
             format!("{}{content}<!-- /", &found[1])
         });
-        assert_current(&path, &expected);
+        assert_current(&path, &with_current_lines(&path, &expected));
     }
 }
 

@@ -1,5 +1,6 @@
 //! Checks of the repository itself: its documentation and its module structure.
 
+mod anchors;
 mod assistants;
 mod budgets;
 mod builds;
@@ -8,6 +9,7 @@ mod databases;
 mod dependencies;
 mod docs;
 mod generated;
+mod links;
 mod modules;
 mod profiles;
 mod source;

@@ -27,7 +27,7 @@ tests/apps/*: apps tokens typescript runtime timed
 tests/projects/*: packages growth
 tests/tools/editor/*: editor
 tests/tools/site/* book.toml: site
-tests/core/* ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md RELEASING.md UPGRADING.md:
+tests/core/* ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md RELEASING.md:
 docs/* README*.md: doc site apps tokens command packages typescript deploy grpc migrations orm distributed runtime contract processes
 .github/*: workflows
 '

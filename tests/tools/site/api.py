@@ -17,8 +17,8 @@ from functools import cache, partial
 from pathlib import Path
 
 LINK = re.compile(
-    r'href="(?:\.\./)+(?P<source>doudou-[^"#]+)(?:#L\d+|#(?P<heading>[^"]+))?"'
-    r' title="(?P<name>\w+)(?:(?:::|#)(?P<member>[\w-]+))?"'
+    r'href="(?:\.\./)+(?P<source>doudou-[^"#]+)(?:#L\d+|#(?P<anchor>[^"]+))?"'
+    r' title="(?P<name>\w+)(?:::(?P<method>\w+))?(?:#(?P<heading>[\w-]+))?"'
 )
 MANUAL_LINK = re.compile(r'href="(?:\.\./)+docs/([^"]+)\.md"')
 # The first folder that matches gives the crate that documents a source file.
@@ -56,7 +56,7 @@ def api_path(rustdoc: Path, source: str, name: str, member: str) -> str:
 
 def link_to_api(rustdoc: Path, root: str, link: re.Match[str]) -> str:
     """Returns the attribute that replaces a match of `LINK`. `root` leads to the site's root."""
-    member = link["member"] or link["heading"] or ""
+    member = link["heading"] or link["anchor"] or link["method"] or ""
     return f'href="{root}api/{api_path(rustdoc, link["source"], link["name"], member)}"'
 
 

@@ -36,8 +36,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The part `upgrade` needs the previous release. A pull request is checked out as a merge,
-          # whose first parent is the base.
+          # The parts `upgrade` and `released-manual` need the previous release. A pull request is
+          # checked out as a merge, whose first parent is the base.
           fetch-depth: 0
       - uses: ./.github/actions/rust
         with:

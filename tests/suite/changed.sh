@@ -19,7 +19,8 @@ doudou-build/src/emit/typescript/*: typescript
 doudou-build/src/*: editor contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
 doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy
 doudou-build/cli/src/* doudou-build/cli/tests/*: command runtime typescript deploy import
-tests/apps/upgrade/* tests/tools/upgrade/*: upgrade
+tests/apps/upgrade/*: upgrade
+tests/tools/upgrade/*: upgrade released-manual
 tests/migrations/*: migrations releases lower-case
 tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
@@ -60,7 +61,7 @@ changed_parts() {
     echo "${ALWAYS[*]}"
     while IFS= read -r path; do
         parts_of "$path"
-        # The previous release judges every change of the product.
-        [[ $path != doudou-* ]] || echo upgrade
+        # Every change of the product can break the previous release's programs, or its data.
+        [[ $path != doudou-* ]] || echo upgrade released-manual
     done <<<"$paths"
 }

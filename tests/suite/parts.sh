@@ -4,7 +4,7 @@
 # A run without named parts begins with these, which compile the workspace.
 FIRST=(fmt core clippy)
 # These compile projects in one target folder, so they run one after another, beside the rest.
-PROJECTS=(command editor packages typescript deploy upgrade defaults)
+PROJECTS=(command editor packages typescript deploy upgrade released-manual defaults)
 COMPILING=(readme "${PROJECTS[@]}")
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
@@ -37,7 +37,8 @@ programs_of() {
     lower-case | migrations) echo "$servers pt-online-schema-change" ;;
     mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
     postgres-sample) echo "$servers pg_createcluster" ;;
-    upgrade) echo "$build $basic faketime mariadb-install-db nginx pg_createcluster pgbouncer pt-online-schema-change" ;;
+    upgrade) echo "$build $basic mariadb-install-db pg_createcluster" ;;
+    released-manual) echo "$servers redis-server" ;;
     timed) echo "$servers wrk" ;;
     command) echo "$servers nginx" ;;
     apps) echo "$servers chromium nginx redis-server" ;;
@@ -56,12 +57,12 @@ programs_of() {
 # download PART: fetches what a part needs besides system packages.
 download() {
     case $1 in
-    apps | command | distributed | lower-case | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | releases | timed | tokens | soak-*)
+    apps | command | distributed | lower-case | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | released-manual | releases | timed | tokens | soak-*)
         install_servers
         ;;&
     command) install_command_tools ;;
     editor) install_editor ;;
-    upgrade) DOUDOU_DATABASES='' install_servers && install_command_tools ;;
+    upgrade) DOUDOU_DATABASES=mysql install_servers ;;
     # Some tests build packages of their own, without the network.
     packages | readme | repository | typescript) cargo fetch --locked ;;&
     documents | typescript) install_tools validate ;;
@@ -249,7 +250,12 @@ part_deploy() {
 
 part_upgrade() {
     build_binaries
-    PATH=$traefik/bin:$PATH python3 -B tests/tools/upgrade/check.py "$target"
+    python3 -B tests/tools/upgrade/check.py "$target"
+}
+
+part_released-manual() {
+    build_binaries
+    python3 -B tests/tools/upgrade/manual.py "$target"
 }
 
 part_doc() {

@@ -67,11 +67,7 @@ soak() {
     renames | routes | tools) DOUDOU_SOAK=200 run_tests migrations "edits::$1::" ;;
     conversions-*) DOUDOU_SOAK=1 run_tests migrations "conversions::on_$database" ;;
     large-table) DOUDOU_ROWS=5000000 run_tests migrations --nocapture a_killed_copy ;;
-    differential)
-        DOUDOU_ROUNDS=1 run_tests orm differential::
-        # The edition changes only the writes of these two.
-        DOUDOU_ROUNDS=1 DOUDOU_EDITION=1 DOUDOU_DATABASES=mysql,mariadb run_tests orm differential::
-        ;;
+    differential) DOUDOU_ROUNDS=1 run_tests orm differential:: ;;
     tenants) DOUDOU_SOAK=200 run_tests orm tenants:: ;;
     plans) DOUDOU_ROWS=1000000 run_tests orm per_parent searches_use ;;
     topics)

@@ -4,20 +4,27 @@
 import itertools
 import random
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from decimal import Decimal
+from functools import partial
+from typing import Any
 
-from servers import Refused, wait_until
+from servers import Instance, Refused, wait_until
 
-OPERATIONS = []
-TRANSACTIONS = []
+type Operation = Callable[[Instance, Instance], None]
+
+OPERATIONS: list[Operation] = []
+TRANSACTIONS: list[Operation] = []
 CLIENTS, ROUNDS = 8, 25
+PRICE = "12.50"
 STARTS = "2031-07-01T10:00:00Z"
 
 numbers = itertools.count(1)
 dice = random.Random(1)
-# The accounts and bookings of all stages so far.
-kept = []
+# The accounts and bookings of all stages of the current rollout.
+kept: list[tuple[Any, int, Any, str]] = []
 
 
 def operation(function):
@@ -76,7 +83,11 @@ def with_session(instance, account):
 
 
 def book(instance, number):
-    return instance.post("book", number=number, startsAt=STARTS)
+    return instance.post("book", number=number, price=PRICE, startsAt=STARTS)
+
+
+def wait_for_notes(instance: Instance, text: str) -> None:
+    wait_until("the job and the event are handled", lambda: instance.get("notes", text=text) >= 2)
 
 
 def renumbering(instance, next_number):
@@ -129,12 +140,13 @@ def sign_up_and_start_a_session(instance):
 
 
 @operation
-def times(one, other):
+def prices_and_times(one, other):
     number = random_number()
     written = book(one, number)
     assert other.get("booking", number=number) == written, written
+    assert Decimal(written["price"]) == Decimal(PRICE), written
     assert (written["starts"], written["local"] + "Z") == (STARTS, STARTS), written
-    created = datetime.fromisoformat(written["created"].replace("Z", "+00:00"))
+    created = datetime.fromisoformat(written["created"])
     assert abs(created.timestamp() - time.time()) < 600, written
 
 
@@ -158,7 +170,7 @@ def a_key_outlasts_changes_of_its_account(one, other):
 def a_closed_account_has_no_access(one, other):
     account = sign_up(one)
     other.post("close", id=account["id"])
-    assert [status(lambda: use(one, account)) for use in [with_key, with_session]] == [401, 401]
+    assert [status(partial(use, one, account)) for use in [with_key, with_session]] == [401, 401]
 
 
 @operation
@@ -169,7 +181,7 @@ def an_append_only_table(one, other):
 @operation
 def a_quota(one, other):
     user = unique()
-    statuses = [status(lambda: instance.post("report", user=user)) for instance in [one, other, one, other, one]]
+    statuses = [status(partial(instance.post, "report", user=user)) for instance in [one, other, one, other, one]]
     assert statuses == [200, 200, 200, 429, 429], statuses
 
 
@@ -177,7 +189,7 @@ def a_quota(one, other):
 def a_job_and_an_event(one, other):
     text = unique()
     one.post("order", text=text)
-    wait_until("the job and the event are handled", lambda: other.get("notes", text=text) >= 2)
+    wait_for_notes(other, text)
 
 
 @operation
@@ -195,5 +207,5 @@ def everything_from_earlier_stages(one, other):
         with_key(other, account)
         with_session(other, account)
         assert other.get("booking", number=number) == written
-        wait_until("the job and the event are handled", lambda: other.get("notes", text=text) >= 2)
+        wait_for_notes(other, text)
         assert other.get("notes", text=text) == 2

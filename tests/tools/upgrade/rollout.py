@@ -8,9 +8,11 @@ import subprocess
 import tempfile
 import threading
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
-from operations import OPERATIONS, TRANSACTIONS
+from builds import NARROW, WIDE, Project
+from operations import OPERATIONS, TRANSACTIONS, kept
 from servers import Instance, MySql, Refused
 
 # The release of each instance, after the start with the old one. Each stage replaces one instance.
@@ -18,7 +20,7 @@ STAGES = [("new", "old"), ("new", "new"), ("old", "new"), ("old", "old")]
 VERSIONS = {"old": "1.0.0", "new": "1.1.0"}
 
 
-def migrate(program, server, home):
+def migrate(program: Path, server: MySql, home: Path) -> None:
     """Creates the tables. The service's account may only change rows, and in `audit` only add them."""
     grants = (
         "SELECT concat('GRANT SELECT, INSERT', IF(table_name = 'audit', '', ', UPDATE, DELETE'), ' ON ', table_name, ' TO shop')"
@@ -86,7 +88,7 @@ def roll(programs, instances):
     problems = []
     for stage in STAGES:
         place = 0 if stage[0] != running[0] else 1
-        restarting = during(lambda: start(place, stage[place]), instances[1 - place])
+        restarting = during(partial(start, place, stage[place]), instances[1 - place])
         running, title = stage, " beside ".join(stage)
         failures = run_stage(*instances)
         show(title, restarting | failures)
@@ -95,20 +97,43 @@ def roll(programs, instances):
     return problems
 
 
-def check(old, new):
-    """Returns the failures that the upgrade or the rollback has caused."""
+def column_types(server: MySql) -> list[str]:
+    """Returns the types of a decimal and of a time whose fields state none."""
+    columns = "table_schema = 'shop' AND table_name = 'booking' AND column_name IN ('price', 'starts_at')"
+    return server.run(f"SELECT column_type FROM information_schema.columns WHERE {columns} ORDER BY column_name").split()
+
+
+def forget_the_step(program: Path, server: MySql, home: Path) -> list[str]:
+    """Migrates narrow columns with a program that lacks `wide-columns = false`. It must stop, and
+    name that line. Returns the problems."""
+    variables = {"DATABASE_URL": server.url("admin"), "SHOP_VERSION": VERSIONS["new"]}
+    done = subprocess.run([program, "migrate"], cwd=home, env=variables, capture_output=True, text=True, check=False)
+    if done.returncode and "wide-columns = false" in done.stderr:
+        return []
+    return [f"without the changelog's step, the migration doesn't stop and name it: {done.stderr}"]
+
+
+def check(project: Project, old: Path, new: Path) -> list[str]:
+    """Returns the failures that the upgrade or the rollback has caused. `old` and `new` are the
+    folders of the programs."""
+    print(f"the rollout of {project.name}")
     with tempfile.TemporaryDirectory(prefix="doudou-upgrade-") as folder, ExitStack() as running:
         home = Path(folder)
         server = MySql(home)
         running.callback(server.stop)
-        migrate(old, server, home)
+        migrate(old / project.name, server, home)
         instances = [Instance(name, home, server.url("shop")) for name in ["one", "two"]]
         for instance in instances:
             running.callback(instance.stop)
+        kept.clear()
         problems = ["the rollout has not ended"]
         try:
-            problems = roll({"old": old, "new": new}, instances)
+            problems = roll({"old": old / project.name, "new": new / project.name}, instances)
         finally:
             for log in sorted(home.glob("*.log")) if problems else []:
                 print(f"--- the end of {log.name}\n{log.read_text()[-800:]}")
-        return problems
+        if project is NARROW:
+            problems += forget_the_step(new / WIDE.name, server, home)
+        if (types := column_types(server)) != project.column_types:
+            problems.append(f"the columns have the types {types} instead of {project.column_types}")
+        return [f"{project.name}: {problem}" for problem in problems]

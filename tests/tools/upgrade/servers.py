@@ -1,20 +1,23 @@
-"""A private MySQL server, and the instances of the application."""
+"""Private database servers, and the instances of the application."""
 
 import json
 import os
+import shutil
+import signal
 import socket
 import subprocess
 import time
 from http.client import HTTPConnection
+from pathlib import Path
 from urllib.parse import urlencode
 
 TIMEOUT = 60
 
 
-def free_port():
+def free_port() -> int:
     with socket.socket() as listener:
         listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+        return int(listener.getsockname()[1])
 
 
 def wait_until(what, condition):
@@ -32,7 +35,7 @@ def is_listening(port):
 class MySql:
     """A server outside UTC, with the database `shop` and the accounts `admin` and `shop`."""
 
-    def __init__(self, home):
+    def __init__(self, home: Path) -> None:
         self.port, self.socket = free_port(), home / "socket"
         common = [os.environ["DOUDOU_MYSQLD"], "--no-defaults", f"--datadir={home}/data", f"--tmpdir={home}"]
         common += ["--user=root"] * (os.geteuid() == 0) + [f"--log-error={home}/mysql.log"]
@@ -47,15 +50,47 @@ class MySql:
         self.process = subprocess.Popen([*common, *options, "--skip-log-bin", "--innodb-flush-log-at-trx-commit=0"])
         wait_until("MySQL starts", lambda: is_listening(self.port))
 
-    def url(self, account, database="shop"):
+    def url(self, account: str, database: str = "shop") -> str:
         return f"mysql://{account}:secret@127.0.0.1:{self.port}/{database}"
 
-    def run(self, script):
+    def run(self, script: str) -> str:
+        """Runs statements as root, and returns the rows of their results."""
         client = ["mariadb", "--no-defaults", f"--socket={self.socket}", "--user=root", "--default-character-set=utf8mb4", "--comments"]
-        subprocess.run(client, input=script, text=True, stdout=subprocess.DEVNULL, check=True)
+        return subprocess.check_output([*client, "--skip-column-names"], input=script, text=True)
 
-    def stop(self):
+    def stop(self) -> None:
         self.process.kill()
+        self.process.wait()
+
+
+class Postgres:
+    """A server with the superuser `admin`. `home` must be empty."""
+
+    def __init__(self, home: Path) -> None:
+        newest = max(Path("/usr/lib/postgresql").glob("*/bin/initdb")).parent
+        self.programs, self.port = Path(os.environ.get("DOUDOU_POSTGRES", newest)), free_port()
+        # The server refuses to run as root.
+        user = "postgres" if os.geteuid() == 0 else None
+        if user:
+            shutil.chown(home, user)
+        create = [f"{self.programs}/initdb", "--pgdata=data", "--username=admin", "--auth=trust", "--no-sync"]
+        subprocess.run([*create, "--locale=C.UTF-8"], cwd=home, user=user, stdout=subprocess.DEVNULL, check=True)
+        serve = [f"{self.programs}/postgres", "-D", "data", "-k", str(home), "-h", "127.0.0.1", "-p", str(self.port)]
+        with open(home / "postgres.log", "w") as log:
+            self.process = subprocess.Popen([*serve, "--fsync=off"], cwd=home, user=user, stderr=log)
+        probe = [f"{self.programs}/pg_isready", "--quiet", "--dbname", self.url("postgres")]
+        wait_until("PostgreSQL starts", lambda: subprocess.call(probe) == 0)
+
+    def url(self, database: str) -> str:
+        return f"postgres://admin@127.0.0.1:{self.port}/{database}"
+
+    def run(self, database: str, script: str) -> None:
+        client = [f"{self.programs}/psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", self.url(database)]
+        subprocess.check_output(client, input=f"SET client_min_messages = error; {script}", text=True)
+
+    def stop(self) -> None:
+        # With this signal, the server also ends its sessions and frees its shared memory.
+        self.process.send_signal(signal.SIGQUIT)
         self.process.wait()
 
 

@@ -1,8 +1,8 @@
 """Composes cargo workspaces from the previous release and from this checkout.
 
-Both use the checkout's build folder, and select all their members, so that cargo reuses the crates
-that the suite has compiled. The files of the release are in a subfolder, because cargo would take a
-package at the same relative path for today's.
+Each uses the checkout's build folder, and selects all its members, so that cargo reuses the crates
+that the suite has compiled. Further packages are in subfolders, because cargo would take a package
+at the same relative path for today's.
 """
 
 import os
@@ -10,158 +10,119 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
+# The previous release.
+VERSION = "0.1.13"
+COMMIT = "ff42235d"
+
 ROOT = Path(__file__).resolve().parents[3]
-PRODUCT = ["doudou-build", "doudou-rt", "doudou-ddl"]
-SHOP = "tests/apps/upgrade"
-# The test programs inside the product's packages, each with its package and its main file.
-OWN_TESTS = {"command": ("doudou-build/cli", "tests/command/main.rs"), "ddl": ("doudou-ddl", "tests/main.rs")}
 
 
-def members(manifest):
-    return re.findall(r'"([^"]+)"', re.search(r"^members = \[(.*?)\]", manifest, re.M | re.S)[1])
+def home(target: Path) -> Path:
+    """Returns the folder of the composed workspaces."""
+    return target / "upgrade" / COMMIT
 
 
-def is_product(path):
-    return path.split("/")[0] in PRODUCT
+def extract(folder: Path, *paths: str) -> None:
+    """Writes these paths of the release into a folder. Without paths, it writes all files."""
+    archive = subprocess.run(["git", "archive", COMMIT, *paths], cwd=ROOT, stdout=subprocess.PIPE, check=False)
+    if archive.returncode:
+        sys.exit(f"error: git can't read the commit {COMMIT}; a shallow clone needs `git fetch --unshallow`")
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
 
 
-def with_members(manifest, paths, moved):
-    """Returns a manifest with these members, and with `moved` applied to all its paths."""
-    manifest = re.sub(r"^(default-members|exclude) = \[.*?\]\n", "", manifest, flags=re.M | re.S)
-    manifest = re.sub(r'path = "([^"]+)"', lambda found: f'path = "{moved(found[1])}"', manifest)
-    listed = ", ".join(f'"{moved(path)}"' for path in paths)
-    return re.sub(r"^members = \[.*?\]", f"members = [{listed}]", manifest, count=1, flags=re.M | re.S)
+def edit(file: Path, pattern: str, replacement: str) -> None:
+    file.write_text(re.sub(pattern, replacement, file.read_text(), flags=re.MULTILINE))
 
 
-def lints(manifest):
-    """Returns the lints of a workspace as the tables of a package."""
-    tables = re.findall(r"^\[workspace\.lints\..*?(?=^\[|\Z)", manifest, re.M | re.S)
-    return "".join(tables).replace("[workspace.lints.", "[lints.")
+def contents(root: Path) -> dict[Path, bytes | list[str]]:
+    """Returns the bytes of each file below a folder, and the entries of each folder. It ignores links."""
+    found: dict[Path, bytes | list[str]] = {}
+    for folder, subfolders, names in root.walk():
+        found[folder] = sorted(subfolders + names)
+        files = (folder / name for name in names)
+        found |= {file: file.read_bytes() for file in files if not file.is_symlink()}
+    return found
 
 
-def edit(file, pattern, replacement):
-    """Edits a file, and keeps its time, so that a second run compiles nothing."""
-    times = file.stat()
-    file.write_text(re.sub(pattern, replacement, file.read_text(), flags=re.M))
-    os.utime(file, ns=(times.st_atime_ns, times.st_mtime_ns))
+@contextmanager
+def rewriting(root: Path) -> Iterator[None]:
+    """Empties a folder, for the caller to fill. Afterwards, exactly the files that have changed have
+    a new time, so cargo compiles only their packages again."""
+    before = contents(root)
+    times = {path: path.stat().st_mtime_ns for path in before}
+    shutil.rmtree(root, ignore_errors=True)
+    root.mkdir(parents=True)
+    try:
+        yield
+    finally:
+        for path, content in contents(root).items():
+            if before.get(path) == content:
+                os.utime(path, ns=(times[path], times[path]))
+            else:
+                os.utime(path)
 
 
-def move_tests(files, program):
-    """Gives a test program inside the product a package of its own, because today's crates replace
-    the release's. Returns the folder of that package."""
-    package, main = OWN_TESTS[program]
-    folder = f"tests/{program}"
-    (files / folder).mkdir()
-    (files / package / "tests").rename(files / folder / "tests")
-    # The golden files name the paths of their inputs.
-    for golden in (files / folder).rglob("*.txt"):
-        edit(golden, f"{package}/tests/", f"{folder}/tests/")
-    manifest = (files / package / "Cargo.toml").read_text()
-    tables = re.findall(r"^\[(?:target\..*\.)?(?:dev-)?dependencies\]\n(?:[^\[].*\n|\n)*", manifest, re.M)
-    dependencies = "".join(tables).replace(", optional = true", "")
-    if program == "ddl":
-        dependencies = dependencies.replace("[dependencies]", '[dependencies]\ndoudou-ddl = { workspace = true, features = ["cli"] }')
-    (files / folder / "Cargo.toml").write_text(
-        f'[package]\nname = "released-{program}"\nversion.workspace = true\nedition.workspace = true\nautotests = false\n'
-        f'[[test]]\nname = "released-{program}"\npath = "{main}"\n'
-        f'[features]\ndefault = ["cli"]\ncli = []\n{dependencies}'
-    )
-    return folder
+def members(manifest: str) -> list[str]:
+    listed = manifest.partition("\nmembers = [")[2].partition("]")[0]
+    return re.findall(r'"([^"]+)"', listed)
 
 
-def redirect_paths(files):
-    """Lets the variable DOUDOU_CHECKOUT name the crates with which the tests build their projects.
-    The tests of the command still follow the release's manual."""
-    checkout = 'if let Ok(path) = std::env::var("DOUDOU_CHECKOUT") { return Path::new(path.leak()); }'
-    edit(files / "tests/support/src/lib.rs", r"^pub fn repository\(\).*\{$", rf"\g<0> {checkout}")
-    for file in (files / "tests/command/tests").rglob("*.rs"):
-        edit(file, r'repository\(\)\.join\("docs', f'std::path::Path::new("{files}").join("docs')
+def with_members(manifest: str, paths: list[str]) -> str:
+    manifest = re.sub(r"^(members|default-members|exclude) = \[[^]]*\]\n", "", manifest, flags=re.MULTILINE)
+    listed = ", ".join(f'"{path}"' for path in paths)
+    return manifest.replace("[workspace]\n", f"[workspace]\nmembers = [{listed}]\n", 1)
 
 
-def link(path, destination):
-    if path.is_symlink():
-        path.unlink()
-    elif path.exists():
-        shutil.rmtree(path)
-    path.symlink_to(destination)
+def add_released_crates(root: Path, packages: list[str]) -> None:
+    """Makes a folder a workspace of the release's members, and of these packages in the folder."""
+    subfolder = f"v{VERSION}"
+    files = root / subfolder
+    extract(files)
+    manifest = (files / "Cargo.toml").read_text()
+    (files / "Cargo.toml").unlink()
+    for member in members(manifest):
+        # A package inside another workspace's folder names the root, which has moved up.
+        edit(files / member / "Cargo.toml", r'^workspace = "', 'workspace = "../')
+    paths = [f"{subfolder}/{member}" for member in members(manifest)] + packages
+    manifest = manifest.replace('path = "', f'path = "{subfolder}/')
+    (root / "Cargo.toml").write_text(with_members(manifest, paths))
+    for name in ["Cargo.lock", "clippy.toml"]:
+        shutil.copy(files / name, root)
 
 
-class Workspaces:
-    def __init__(self, target, release):
-        self.target, self.release = target, release
-        self.home = target / "upgrade" / release.commit
-        self.subfolder = f"v{release.version}"
+def add_todays_crates(root: Path, packages: list[str]) -> None:
+    """Makes a folder a workspace of this checkout's members, and of these packages in the folder."""
+    manifest = (ROOT / "Cargo.toml").read_text()
+    folders = {member.split("/")[0] for member in members(manifest)}
+    for name in [*folders, "docs", "README.md", "clippy.toml"]:
+        (root / name).symlink_to(ROOT / name)
+    (root / "Cargo.toml").write_text(with_members(manifest, members(manifest) + packages))
+    shutil.copy(ROOT / "Cargo.lock", root)
 
-    def git(self, *arguments):
-        done = subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE)
-        if done.returncode:
-            sys.exit(f"error: git can't read the commit {self.release.commit}; a shallow clone needs `git fetch --unshallow`")
-        return done.stdout
 
-    def released(self, path):
-        return self.git("show", f"{self.release.commit}:{path}").decode()
+def programs(root: Path) -> Path:
+    """Returns the folder in which cargo puts the programs of a composed workspace."""
+    return root.with_name(f"{root.name}-target") / "debug"
 
-    def extract(self, name):
-        """Returns a folder with the release in its subfolder. The files keep the commit's time, so a
-        second run compiles nothing."""
-        root = self.home / name
-        files = root / self.subfolder
-        shutil.rmtree(root, ignore_errors=True)
-        files.mkdir(parents=True)
-        subprocess.run(["tar", "-x", "-C", files], input=self.git("archive", self.release.commit), check=True)
-        for member in members((files / "Cargo.toml").read_text()):
-            # A package inside another workspace's folder names the root, which has moved up.
-            edit(files / member / "Cargo.toml", r'^workspace = "', 'workspace = "../')
-        (files / "Cargo.toml").unlink()
-        return root
 
-    def cargo(self, root, command, *arguments, variables=None, **options):
-        wrapper = 'build.rustc-workspace-wrapper="clippy-driver"'
-        folders = {"CARGO_BUILD_BUILD_DIR": str(self.target), "CARGO_TARGET_DIR": str(root / "target")}
-        # The release's tests of the command read this when they are compiled.
-        program = {"CARGO_BIN_EXE_doudou": str(self.target / "debug/doudou")}
-        words = ["cargo", command, "--workspace", "--config", wrapper, *arguments]
-        return subprocess.run(words, cwd=root, env=os.environ | folders | program | (variables or {}), text=True, **options)
+def cargo(
+    target: Path, root: Path, command: str, *arguments: str, stdout: int | None = None
+) -> subprocess.CompletedProcess[str]:
+    """Runs cargo in a composed workspace."""
+    wrapper = 'build.rustc-workspace-wrapper="clippy-driver"'
+    folders = {"CARGO_BUILD_BUILD_DIR": str(target), "CARGO_TARGET_DIR": str(programs(root).parent)}
+    words = ["cargo", command, "--workspace", "--config", wrapper, *arguments]
+    return subprocess.run(words, cwd=root, env=os.environ | folders, stdout=stdout, text=True, check=False)
 
-    def build_old_programs(self):
-        """Builds the release's `doudou-ddl`, and today's application against the release's crates.
-        Returns the folder of both programs."""
-        root, manifest = self.extract("old-crates"), self.released("Cargo.toml")
-        files = root / self.subfolder
-        link(files / SHOP, ROOT / SHOP)
-        paths = sorted({*members(manifest), SHOP})
-        (root / "Cargo.toml").write_text(with_members(manifest, paths, lambda path: f"{self.subfolder}/{path}"))
-        for name in ["Cargo.lock", "clippy.toml"]:
-            shutil.copy2(files / name, root)
-        self.cargo(root, "build", "--quiet", "--bin", "upgrade-shop", "--bin", "doudou-ddl", check=True)
-        return root / "target/debug"
 
-    def old_cases(self):
-        """Returns the folder of the release's cases of migrations. Build its programs first."""
-        return self.home / "old-crates" / self.subfolder / "tests/migrations/cases"
-
-    def with_new_crates(self):
-        """Returns a workspace that has the tests of the release, and today's crates."""
-        root, old = self.extract("old-tests"), self.released("Cargo.toml")
-        moved_tests = [move_tests(root / self.subfolder, program) for program in OWN_TESTS]
-        redirect_paths(root / self.subfolder)
-        for name in PRODUCT:
-            link(root / name, ROOT / name)
-            link(root / self.subfolder / name, ROOT / name)
-        for name in ["docs", "README.md", "clippy.toml"]:
-            link(root / name, ROOT / name)
-        shutil.copy2(ROOT / "Cargo.lock", root)
-        new = (ROOT / "Cargo.toml").read_text()
-        tests = [path for path in members(old) if not is_product(path)]
-        for member in tests:
-            manifest = root / self.subfolder / member / "Cargo.toml"
-            # Through the links in the subfolder, cargo would find each crate twice.
-            edit(manifest, r'path = "(?=[./]+doudou-)', 'path = "../')
-            # The tests keep their own lints, because a later rule of style is no break.
-            edit(manifest, r"^\[lints\]\nworkspace = true\n", lints(old))
-        paths = [path for path in members(new) if is_product(path)] + tests + moved_tests
-        moved = lambda path: path if is_product(path) else f"{self.subfolder}/{path}"
-        (root / "Cargo.toml").write_text(with_members(new, paths, moved))
-        return root
+def build(target: Path, root: Path, names: list[str]) -> Path:
+    """Builds these programs of a composed workspace, and returns their folder."""
+    # With an example, the dependencies get the features that they have in tests.
+    if cargo(target, root, "build", "--example=caller", *(f"--bin={name}" for name in names)).returncode:
+        sys.exit(f"error: the programs of {root} can't be built")
+    return programs(root)

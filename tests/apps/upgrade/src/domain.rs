@@ -1,5 +1,6 @@
 use chrono::{DateTime, NaiveDateTime, Utc};
 use doudou_rt::Table;
+use rust_decimal::Decimal;
 
 /// An account without a password, as with single sign-on.
 #[derive(Table)]
@@ -12,10 +13,12 @@ pub struct Account {
     pub logins: u32,
 }
 
+/// The price and the times state no type, so their columns depend on `wide-columns`.
 #[derive(Table)]
 pub struct Booking {
     #[dd(pk)]
     pub number: u64,
+    pub price: Decimal,
     pub starts_at: DateTime<Utc>,
     pub local: NaiveDateTime,
     #[dd(default = "CURRENT_TIMESTAMP")]

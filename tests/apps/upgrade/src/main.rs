@@ -1,4 +1,4 @@
-//! A service without the edition, which must compile unchanged with the previous release.
+//! A service that must compile unchanged with the previous release.
 //!
 //! With arguments, it is the administrator's tool: `migrate`, or statements to run.
 
@@ -18,7 +18,8 @@ use doudou_rt::logins::{Quota, Sessions};
 use doudou_rt::registry::Registry;
 use doudou_rt::topics::{Topic, subscribe};
 use doudou_rt::{Context, Result, Server, db::Db, layer::Rate};
-use svc::{ChoresJobs, ChoresWorker, Credentials, Times};
+use rust_decimal::Decimal;
+use svc::{Booked, ChoresJobs, ChoresWorker, Credentials};
 
 const ORDERS: Topic<String> = Topic::new("shop.orders");
 const DAY: Duration = Duration::from_hours(24);
@@ -28,8 +29,8 @@ async fn work() {
     tokio::time::sleep(Duration::from_millis(30)).await;
 }
 
-fn times(row: &Booking) -> Times {
-    Times { starts: row.starts_at, local: row.local, created: row.created_at }
+fn booked(row: &Booking) -> Booked {
+    Booked { price: row.price, starts: row.starts_at, local: row.local, created: row.created_at }
 }
 
 #[derive(Clone)]
@@ -91,12 +92,17 @@ impl svc::Shop for App {
         Ok(call.principal().id)
     }
 
-    async fn post_book(&self, number: u64, starts_at: DateTime<Utc>) -> Result<Times> {
+    async fn post_book(
+        &self,
+        number: u64,
+        price: Decimal,
+        starts_at: DateTime<Utc>,
+    ) -> Result<Booked> {
         let book = self.db.transaction(async |db| {
-            let row = db.insert(booking::New { number, starts_at, local: starts_at.naive_utc() });
-            let row = row.await?;
+            let local = starts_at.naive_utc();
+            let row = db.insert(booking::New { number, price, starts_at, local }).await?;
             work().await;
-            Ok(times(&row))
+            Ok(booked(&row))
         });
         book.await
     }
@@ -110,8 +116,8 @@ impl svc::Shop for App {
         renumber.await
     }
 
-    async fn get_booking(&self, number: u64) -> Result<Times> {
-        Ok(times(&self.db.get(number).await?))
+    async fn get_booking(&self, number: u64) -> Result<Booked> {
+        Ok(booked(&self.db.get(number).await?))
     }
 
     async fn post_audit(&self, text: String) -> Result<u64> {

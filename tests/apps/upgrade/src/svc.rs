@@ -1,5 +1,6 @@
 use chrono::{DateTime, NaiveDateTime, Utc};
 use doudou_rt::{Context, Result, db::Db};
+use rust_decimal::Decimal;
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Account;
@@ -30,12 +31,17 @@ pub trait Shop {
     async fn get_me(&self, call: Context<Account>) -> Result<u64>;
 
     /// Inserts a booking in a transaction.
-    async fn post_book(&self, number: u64, starts_at: DateTime<Utc>) -> Result<Times>;
+    async fn post_book(
+        &self,
+        number: u64,
+        price: Decimal,
+        starts_at: DateTime<Utc>,
+    ) -> Result<Booked>;
 
     /// Changes the primary key of a booking in a transaction.
     async fn post_renumber(&self, old: u64, new: u64) -> Result<()>;
 
-    async fn get_booking(&self, number: u64) -> Result<Times>;
+    async fn get_booking(&self, number: u64) -> Result<Booked>;
 
     async fn post_audit(&self, text: String) -> Result<u64>;
 
@@ -68,7 +74,8 @@ pub struct Credentials {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Times {
+pub struct Booked {
+    pub price: Decimal,
     pub starts: DateTime<Utc>,
     pub local: NaiveDateTime,
     pub created: DateTime<Utc>,

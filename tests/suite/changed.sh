@@ -21,6 +21,7 @@ doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy
 doudou-build/cli/src/* doudou-build/cli/tests/*: command runtime typescript deploy import
 tests/apps/upgrade/*: upgrade
 tests/tools/upgrade/*: upgrade released-manual
+tests/stored/*: stored
 tests/migrations/*: migrations releases lower-case
 tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
@@ -62,6 +63,6 @@ changed_parts() {
     while IFS= read -r path; do
         parts_of "$path"
         # Every change of the product can break the previous release's programs, or its data.
-        [[ $path != doudou-* ]] || echo upgrade released-manual
+        [[ $path != doudou-* ]] || echo upgrade released-manual stored
     done <<<"$paths"
 }

@@ -10,8 +10,8 @@ COMPILING=(readme "${PROJECTS[@]}")
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
 # The tests of timeouts and overload come after those, because the compilers would starve them.
 # `site` waits for the API pages of `doc`, so it must come later.
-QUEUED=(doc orm releases simulator migrations lower-case growth distributed processes runtime contract orm-sqlx import apps
-    schemathesis clients tokens grpc documents site repository deny workflows)
+QUEUED=(doc orm releases simulator migrations lower-case growth distributed processes runtime contract stored orm-sqlx import
+    apps schemathesis clients tokens grpc documents site repository deny workflows)
 # This one runs last, when the machine is idle.
 ALONE=timed
 PARTS=("${FIRST[@]}" "${PROJECTS[@]}" "${QUEUED[@]}" "$ALONE")
@@ -35,7 +35,7 @@ programs_of() {
     grpc | packages) echo "$build $basic nginx" ;;
     runtime) echo "$build $basic etcd" ;;
     lower-case | migrations) echo "$servers pt-online-schema-change" ;;
-    mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
+    mysql-* | orm | orm-sqlx | random-sample | releases | stored) echo "$servers" ;;
     postgres-sample) echo "$servers pg_createcluster" ;;
     upgrade) echo "$build $basic mariadb-install-db pg_createcluster" ;;
     released-manual) echo "$servers redis-server" ;;
@@ -57,7 +57,7 @@ programs_of() {
 # download PART: fetches what a part needs besides system packages.
 download() {
     case $1 in
-    apps | command | distributed | lower-case | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | released-manual | releases | timed | tokens | soak-*)
+    apps | command | distributed | lower-case | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | released-manual | releases | stored | timed | tokens | soak-*)
         install_servers
         ;;&
     command) install_command_tools ;;
@@ -113,7 +113,7 @@ part_defaults() {
 
 # A new test program runs here, unless another part names it.
 part_runtime() {
-    PATH=$consul/bin:$PATH run_tests_except 'command conduit contract distributed grpc guide guides limits migrations orm processes projects'
+    PATH=$consul/bin:$PATH run_tests_except 'command conduit contract distributed grpc guide guides limits migrations orm processes projects stored'
 }
 
 part_contract() { run_tests 'contract limits'; }
@@ -131,6 +131,8 @@ part_processes() {
 }
 
 part_apps() { on_servers 'guides conduit guide'; }
+
+part_stored() { on_servers stored; }
 
 # The modules of the program `migrations` that use the ORM.
 RELEASES=(conversions:: releases::)

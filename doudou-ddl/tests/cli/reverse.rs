@@ -125,7 +125,10 @@ pub struct Author {
     pub joined: NaiveDateTime,
 }
 ";
-    let folder = Folder::new().with(".env", URL).with("domain/mod.rs", author);
+    let folder = Folder::new()
+        .with(".env", URL)
+        .with("Cargo.toml", "[package.metadata.doudou]\nwide-columns = false\n")
+        .with("domain/mod.rs", author);
     execute(
         &folder,
         "CREATE TABLE author (id INTEGER PRIMARY KEY, email TEXT NOT NULL UNIQUE, joined DATETIME, karma REAL);

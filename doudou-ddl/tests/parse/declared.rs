@@ -47,15 +47,16 @@ pub(crate) const RICH: &str = r#"
 
 fn read(domain: &str, kind: Kind) -> Parsed {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
-    let name = format!(
-        "doudou-declared-{}-{}.rs",
-        std::process::id(),
-        NEXT.fetch_add(1, Ordering::Relaxed)
-    );
-    let file = std::env::temp_dir().join(name);
+    let number = NEXT.fetch_add(1, Ordering::Relaxed);
+    let package =
+        std::env::temp_dir().join(format!("doudou-declared-{}-{number}", std::process::id()));
+    std::fs::create_dir_all(&package).unwrap();
+    let manifest = "[package.metadata.doudou]\nwide-columns = false\n";
+    std::fs::write(package.join("Cargo.toml"), manifest).unwrap();
+    let file = package.join("domain.rs");
     std::fs::write(&file, domain).unwrap();
     let parsed = declare(&file, "app_", kind).unwrap();
-    std::fs::remove_file(file).unwrap();
+    std::fs::remove_dir_all(package).unwrap();
     parsed
 }
 

@@ -200,6 +200,7 @@ fn a_narrow_decimal_is_a_warning_if_any_enabled_database_rounds_it() {
     let table = "#[derive(Table)] pub struct A { pub a: rust_decimal::Decimal }";
     for (features, warns) in [(r#""db-postgres""#, false), (r#""db", "db-postgres""#, true)] {
         let manifest = format!("[dependencies]\ndoudou-rt = {{ features = [{features}] }}");
+        let manifest = format!("{manifest}\n[package.metadata.doudou]\nwide-columns = false");
         let output = generate_in(&manifest, "decimals", Some(table));
         assert_eq!(output.contains("rounds 0.075"), warns, "{features}");
     }

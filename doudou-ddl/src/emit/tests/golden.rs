@@ -37,7 +37,7 @@ fn names() -> Vec<String> {
 
 /// Copies the `before/` folder of a case.
 fn before(case: &Path, name: &str) -> Scratch {
-    let scratch = Scratch::new(name);
+    let scratch = Scratch::narrow(name);
     for (file, text) in files(&case.join("before")) {
         std::fs::create_dir_all(scratch.domain()).unwrap();
         std::fs::write(scratch.domain().join(file), text).unwrap();

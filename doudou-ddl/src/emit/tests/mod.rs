@@ -37,6 +37,14 @@ impl Scratch {
         Self(path)
     }
 
+    /// Creates a package with `wide-columns = false`.
+    fn narrow(name: &str) -> Self {
+        let scratch = Self::new(name);
+        let manifest = "[package.metadata.doudou]\nwide-columns = false\n";
+        std::fs::write(scratch.0.join("Cargo.toml"), manifest).unwrap();
+        scratch
+    }
+
     fn domain(&self) -> PathBuf {
         self.0.join("src/domain")
     }

@@ -239,7 +239,7 @@ fn generated_structs_match_random_tables() {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118(), servers::mysql80()]);
         let actual = schema(random, &server);
-        let scratch = Scratch::new("random");
+        let scratch = Scratch::narrow("random");
         run(&scratch.domain(), "t_", &actual, &server);
         assert_eq!(left(&scratch.domain(), "t_", &actual, &server), [""; 0], "seed {seed}");
         assert_eq!(unformatted(&scratch.domain()), "", "seed {seed}");
@@ -255,7 +255,7 @@ fn updated_structs_match_the_tables_and_keep_handwritten_code() {
         let server = random.pick(&[servers::mysql9(), servers::mariadb118()]);
         let first = schema(random, &server);
         let mut second = schema(random, &server);
-        let scratch = Scratch::new("edited");
+        let scratch = Scratch::narrow("edited");
         run(&scratch.domain(), "t_", &first, &server);
         let method = "\nimpl std::fmt::Display for X {\n    // kept\n}\n";
         for (name, text) in files(&scratch.domain()) {

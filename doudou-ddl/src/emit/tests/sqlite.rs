@@ -17,7 +17,7 @@ use crate::parse::{Parsed, declare};
 async fn generated_and_edited_structs_have_an_empty_plan() {
     for seed in 0..rounds(8) {
         let random = &mut Random(seed);
-        let scratch = Scratch::new("sqlite");
+        let scratch = Scratch::narrow("sqlite");
         let mut parsed = Parsed::default();
         let options = Options::default();
         // The second schema has the same names, so the structs of the first are edited.
@@ -53,7 +53,7 @@ async fn the_indexes_of_another_tool_are_not_duplicated() {
         CREATE INDEX IF NOT EXISTS newest ON t_a (b DESC); CREATE INDEX texts ON t_a ('d');
         CREATE INDEX partial ON t_a (a) WHERE b = 1";
     sqlx::raw_sql(create).execute(&mut *connection).await.unwrap();
-    let scratch = Scratch::new("foreign");
+    let scratch = Scratch::narrow("foreign");
     let described = sqlite::describe_declared(connection, &[], "t_", Mapping::Narrow);
     let described = described.await.unwrap().tables;
     write(&update_declared(&scratch.domain(), "t_", &Parsed::default(), &described, None).unwrap())

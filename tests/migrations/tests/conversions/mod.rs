@@ -149,7 +149,13 @@ impl Bench {
             Column { generated, ..column("label", Type::Text) },
         ];
         let charset = self.is_mysql().then(|| "gbk".to_owned());
-        [Table { name: "pair".to_owned(), columns, charset, ..Table::default() }]
+        [Table {
+            name: "pair".to_owned(),
+            columns,
+            charset,
+            wide_columns: Some(false),
+            ..Table::default()
+        }]
     }
 
     async fn sync(&mut self, tables: &[Table], allow: &[Allow]) -> Result<(), Error> {

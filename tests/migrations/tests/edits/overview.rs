@@ -7,7 +7,7 @@ use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY};
 use super::project::Project;
 
 const OLD: &str = "s: String, old: i32, #[dd(unique)] u: i32";
-const NEW: &str = r#"#[dd(type = "varchar(2)")] s: String, u: i32, size: Size"#;
+const NEW: &str = r#"#[dd(type = "varchar(2)")] s: String, u: i32, note: String"#;
 const ROWS: &str = "INSERT INTO north_item VALUES (1, 'secret', 1, 1), (2, 'a', 2, 2)";
 
 /// Returns the lines under a heading of the overview, which precedes all statements.
@@ -34,7 +34,7 @@ async fn every_format_begins_with_losses_copies_and_invented_values() {
         let losses = ["drop column `old`", " a value: 2", "change column `s`"];
         expect(&plan, "losses", &losses);
         expect(&plan, "losses", &[r#": 1, such as "secret""#, "will reject no more rows"]);
-        expect(&plan, "invented values", &["north_item: column `size`: existing rows get 'S'"]);
+        expect(&plan, "invented values", &["north_item: column `note`: existing rows get ''"]);
         expect(&plan, "blocking or copying", &["north_item"]);
         assert!(section(&plan, "guards that are off").is_empty(), "{plan}");
 
@@ -44,7 +44,7 @@ async fn every_format_begins_with_losses_copies_and_invented_values() {
             .map(|format| project.run(&format!("plan --format {format}")).ended(0).out);
         for (text, end) in [(&saved, "\n~ "), (&script, "\n\n"), (&markdown, "<details>")] {
             let (head, rest) = text.split_once(end).unwrap();
-            for line in losses.iter().chain(&["existing rows get 'S'", "s the table"]) {
+            for line in losses.iter().chain(&["existing rows get ''", "s the table"]) {
                 assert!(head.contains(line), "no {line:?} in {head}");
             }
             assert!(rest.contains("ALTER TABLE") && !text.contains("secret"), "{text}");
@@ -52,7 +52,7 @@ async fn every_format_begins_with_losses_copies_and_invented_values() {
         assert!(markdown.contains("\n**Losses**\n\n- north_item: "), "{markdown}");
         assert!(markdown.ends_with("\n```\n\n</details>\n"), "{markdown}");
         let quiet = project.run("-q sync --allow-drop --allow-data-loss").ended(0);
-        quiet.prints("existing rows get 'S'");
+        quiet.prints("existing rows get ''");
     }
 }
 

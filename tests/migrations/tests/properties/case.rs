@@ -16,10 +16,12 @@ pub(super) fn folder() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("random-{}-{thread}", std::process::id()))
 }
 
-/// Writes the structs of a schema as modules.
+/// Writes the structs of a schema as modules, and beside their folder the manifest that they need.
 pub(super) fn write_domain(folder: &Path, schema: &Schema, server: &Server) {
     let _ = std::fs::remove_dir_all(folder);
     std::fs::create_dir_all(folder).unwrap();
+    let manifest = "[package.metadata.doudou]\nwide-columns = false\n";
+    std::fs::write(folder.with_file_name("Cargo.toml"), manifest).unwrap();
     for file in doudou_ddl::emit::emit("", schema, server) {
         std::fs::write(folder.join(file.name), file.text).unwrap();
     }

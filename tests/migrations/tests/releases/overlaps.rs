@@ -94,9 +94,9 @@ async fn a_constraint_waits_for_a_version_that_writes_its_column_unknowingly() {
         shop.start("2.0", &item(&CENTS.replace("i32", "Option<i32>"))).await.unwrap();
         shop.expire("1.0").await;
         let price = r#"#[dd(check = "price > 0")] price: Option<i32>"#;
-        shop.start("3.0", &item(&format!("{price}, stock: i64"))).await.unwrap();
+        shop.start("3.0", &item(&format!("{price}, label: String"))).await.unwrap();
         shop.run("INSERT INTO item (id, cents) VALUES (1, -1)").await;
-        shop.start("4.0", &item(&format!("{price}, #[dd(unique)] stock: Option<i64>")))
+        shop.start("4.0", &item(&format!("{price}, #[dd(unique)] label: Option<String>")))
             .await
             .unwrap();
         shop.run("INSERT INTO item (id, cents) VALUES (2, 1)").await;

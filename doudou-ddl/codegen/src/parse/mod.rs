@@ -34,8 +34,8 @@
 //! | `i8` to `i64`, `u8` to `u64` | `tinyint` to `bigint`, unsigned for `u…` |
 //! | `f32`, `f64` | `float`, `double` |
 //! | `String`, `char`, `Vec<u8>` | `varchar(255)`, `char(1)`, `blob` |
-//! | `rust_decimal::Decimal` | `decimal(6,2)` |
-//! | `NaiveDate`, `NaiveTime`, `TimeDelta`, `NaiveDateTime`, `DateTime<Utc>`, and time's | `date`, `time`, `time`, `datetime`, `timestamp` |
+//! | `rust_decimal::Decimal` | `decimal(18,4)` |
+//! | `NaiveDate`, `NaiveTime`, `TimeDelta`, `NaiveDateTime`, `DateTime<Utc>`, and time's | `date`, `time(6)`, `time(6)`, `datetime(6)`, `datetime(6)` |
 //! | `Uuid` | `binary(16)` |
 //! | `IpAddr` | `varchar(45)` |
 //! | `serde_json::Value`, `Json<T>`, `#[sqlx(json)]`, any other `Vec<T>` | `json` |
@@ -43,10 +43,11 @@
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
 //!
-//! Those are the types of `wide-columns = false` under `[package.metadata.doudou]` in `Cargo.toml`.
-//! By default, a `Decimal` is
-//! `decimal(18,4)`, a time of day or a duration is `time(6)`, and every date with a time is
-//! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
+//! `CURRENT_TIMESTAMP` without a precision has that of its column.
+//!
+//! With `wide-columns = false` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
+//! `decimal(6,2)`, a time of day or a duration is `time`, a `NaiveDateTime` is `datetime`, and a
+//! `DateTime<Utc>` is `timestamp`.
 //!
 //! Only `Option` fields are nullable. Doc comments become SQL comments.
 //!

@@ -182,8 +182,6 @@ fn check_setting(key: &str, value: &str, span: Span) -> Option<Diagnostic> {
         }
         // The commands that read these settings check them.
         CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON | IMPORT_TOKEN_HEADER => None,
-        // It has no effect, but a project that may return to 0.1.13 must keep it.
-        "edition" => None,
         _ => Some(unknown_setting(key, span)),
     }
 }

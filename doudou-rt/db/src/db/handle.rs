@@ -29,7 +29,6 @@ use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
 use crate::sql::{TenantTables, View};
-use crate::table::Shape;
 
 /// The time after which a readiness check no longer waits for a connection of a full pool.
 const CHECK_POOL_TIMEOUT: Duration = Duration::from_millis(250);

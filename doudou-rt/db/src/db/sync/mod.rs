@@ -19,8 +19,8 @@ use std::time::Duration;
 use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions, Waits};
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Pass, Release, Role, Settings,
-    Survey, Verdict, Version, protection,
+    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Release, Role, Settings, Survey,
+    Verdict, Version, protection,
 };
 use doudou_schema::{Connection, Fill};
 

@@ -299,7 +299,7 @@ async fn a_plan_applies_under_another_mapping_only_if_its_sql_is_the_same() {
             if project.engine == Engine::Postgres {
                 with_time.ended(0).prints("1 to change");
             } else {
-                with_time.ended(1).prints("outdated");
+                with_time.ended(1).prints("outdated").prints("was saved for `wide-columns = ");
             }
         }
     }

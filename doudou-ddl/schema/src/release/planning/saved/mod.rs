@@ -160,6 +160,12 @@ impl Release {
         if !differences.is_empty() {
             // The account that saved the plan may not have seen the cause.
             differences.extend(pass.refusals().map(|refusal| format!("+ refused: {refusal}")));
+            if !has_same_mapping {
+                differences.push(format!(
+                    "+ the plan was saved for `wide-columns = {was_wide}`; write that under \
+                     `[package.metadata.doudou]` in Cargo.toml, or save a new plan"
+                ));
+            }
         }
         Error::unless_saved(differences)?;
 

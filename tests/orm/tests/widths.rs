@@ -68,7 +68,7 @@ async fn by_default_times_keep_microseconds_and_decimals_four_places() {
         let all = all.and(shift::ALARM.eq(planned.time())).and(shift::UPDATED_AT.le(now()));
         assert_eq!(db.count(all).await.unwrap(), 2, "{url}");
         let sum = db.one(shift::all().select(shift::PAY.sum())).await.unwrap();
-        assert_eq!(sum, Some(pay + pay), "{url}");
+        assert_eq!(sum, pay + pay, "{url}");
 
         let raise = decimal("0.0001");
         let raised = db.patch((began, pay), shift::BONUS.increase(raise)).await.unwrap();

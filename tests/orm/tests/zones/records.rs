@@ -81,9 +81,9 @@ async fn rows_that_may_be_of_0_1_10_are_warned_of_until_that_is_settled() {
             assert_eq!(recorded(&db).await.len(), 1, "{url}");
             downgrade().await;
         }
-        let confirmed = connect(&url, &[("DB_TIME_ZONE_CONFIRMED", "Asia/Shanghai")]).await;
-        confirmed.release(TABLES, service, "1.0.0").await.unwrap();
-        assert_eq!(recorded(&db).await.len(), 1);
+        // Only `DB_TIME_ZONE` answers the question about the rows.
+        start(&url, service, &[("DB_TIME_ZONE_CONFIRMED", "Asia/Shanghai")]).await.unwrap();
+        assert_eq!(recorded(&db).await.len(), 0);
     }
 }
 

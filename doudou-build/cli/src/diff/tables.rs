@@ -7,8 +7,7 @@ use std::path::Path;
 use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
 use doudou_schema::Kind;
 use doudou_schema::declared::{Table, TableName};
-use doudou_schema::mysql::lower::narrow_type;
-use doudou_schema::release::{Comparison, Difference, Finding, compare_with};
+use doudou_schema::release::{Comparison, Difference, Finding, compare, compare_with};
 
 use super::folders::Folders;
 use crate::outcome::{Result, failure};
@@ -97,12 +96,15 @@ fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind) -> Comparison 
 /// to say what should become of them.
 fn follow_new_mapping(old: &mut [Table], new: &[Table], kind: Kind) {
     let Some(is_wide) = new.first().and_then(|table| table.wide_columns) else { return };
-    let mut is_affected = false;
-    for table in old.iter_mut().filter(|table| table.wide_columns.is_none()) {
-        is_affected |= table.columns.iter().any(|column| narrow_type(table, column).is_some());
+    if old.iter().any(|table| table.wide_columns.is_some()) {
+        return;
+    }
+    let with_other_mapping: Vec<_> =
+        old.iter().map(|table| Table { wide_columns: Some(!is_wide), ..table.clone() }).collect();
+    for table in &mut *old {
         table.wide_columns = Some(is_wide);
     }
-    if is_affected && kind != Kind::Postgres {
+    if !compare(kind, &with_other_mapping, "", old).is_empty() {
         output::warning(
             "only the new version sets `wide-columns`, so its effect isn't compared; `doudou ddl \
              plan` shows whether it changes the columns",

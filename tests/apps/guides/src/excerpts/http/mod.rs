@@ -40,6 +40,7 @@ doudou_rt::include_service!(mod wallet_api, "excerpts_http_wallet_svc");
 #[doudou_rt::service]
 pub trait Prices {
     #[expose]
+    #[security(none)]
     async fn get_price(&self) -> Result<u32>;
 
     #[callers("orders")]

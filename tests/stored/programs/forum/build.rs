@@ -1,0 +1,3 @@
+fn main() {
+    doudou_ddl::compile("domain.rs");
+}

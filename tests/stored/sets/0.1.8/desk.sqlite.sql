@@ -1,0 +1,144 @@
+PRAGMA foreign_keys=OFF;
+BEGIN TRANSACTION;
+CREATE TABLE IF NOT EXISTS "doudou_jobs" (id text NOT NULL PRIMARY KEY, kind text NOT NULL, format integer NOT NULL, payload text NOT NULL, context text NOT NULL, unique_key text, created_at bigint NOT NULL, due_at bigint, lease bigint, attempts integer NOT NULL, errors text);
+INSERT INTO doudou_jobs VALUES('01a2c553-9940-7000-a22d-b6bd94640ead','case-stored-events.step',1,'{"number":1,"org":1}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1","failures":1}',NULL,1580515200000,1580515200875,NULL,1,'[{"attempt":1,"at":1580515200000,"error":"not today"}]');
+INSERT INTO doudou_jobs VALUES('01a2c553-9aa4-7000-b114-7645f53f2a36','case-stored-events.record',12,'{"change":{"org":1,"text":"a2"}}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-9aa4-7001-9cda-950bb787a24e','case-stored-events.record',12,'{"change":{"org":2,"text":"b2"}}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a2ec-7000-981f-13cca8552db0','case-stored-events.step',12,'{"number":1,"org":2}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a2f8-7000-87e1-b4b7d7985b73','case-stored-events.step',12,'{"number":2,"org":1}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a308-7000-82d7-a7e95f10d363','case-stored-events.step',12,'{"number":2,"org":2}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a30e-7000-8e0c-d92106aac6fb','case-stored-events.step',12,'{"number":3,"org":1}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a31c-7000-bb4e-19db2d8b42c6','case-stored-events.step',12,'{"number":3,"org":2}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a329-7000-93cc-cce02dda1680','case-stored-events.rank',11,'{"text":"low"}','{"tenant":"1","priority":"low"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a32f-7000-8318-f78385551f50','case-stored-events.rank',1,'{"text":"normal"}','{"tenant":"1"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a335-7000-b3a4-226f9b4aace9','case-stored-events.rank',10,'{"text":"high"}','{"tenant":"1","priority":"high"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a33f-7000-bdb0-9b24cdeef5ee','case-stored-events.remind',1,'{"text":"unique"}','{"unique":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}','tenant "1": Kunde é/7',1580515200000,4765132800000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('01a2c553-a34c-7000-8bb1-90e6089a94bd','case-stored-events.remind',1,'{"text":"cancelled"}','{"tenant":"1"}',NULL,1580515200000,1580515200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('schedule-3730a259e48f768376c132cdca72b576','case-stored-events.report',14,'{"org":1}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1","schedule":{"name":"tenant \"1\": Kunde \u00e9/7","rule":{"cron":"0 12 29 2 *","zone":"Asia/Tokyo"},"missed":"all","stored_until":1580515200000,"latest":null}}',NULL,1580515200000,1582945200000,NULL,0,NULL);
+INSERT INTO doudou_jobs VALUES('schedule-036af3e0a79a3cf883e237aab4d93c20','case-stored-events.report',14,'{"org":2}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2","schedule":{"name":"tenant \"2\": Kunde \u00e9/7","rule":{"cron":"0 12 29 2 *","zone":"UTC"},"missed":"all","stored_until":1580515200000,"latest":null}}',NULL,1580515200000,1582977600000,NULL,0,NULL);
+CREATE TABLE IF NOT EXISTS "doudou_schedules" (kind text NOT NULL PRIMARY KEY, cron text NOT NULL, zone text NOT NULL, stored_until bigint NOT NULL);
+CREATE TABLE IF NOT EXISTS "doudou_keys" (id text NOT NULL PRIMARY KEY, fingerprint text NOT NULL, answer text NOT NULL, expires_at bigint NOT NULL);
+CREATE TABLE IF NOT EXISTS "doudou_turns" (id text NOT NULL PRIMARY KEY, kind text NOT NULL, line text NOT NULL, job text NOT NULL, format integer NOT NULL, state integer NOT NULL, place bigint NOT NULL);
+INSERT INTO doudou_turns VALUES('1b2de10f8c1ef5374636c2178237e31f/0','case-stored-events.step','1b2de10f8c1ef5374636c2178237e31f','01a2c553-9940-7000-a22d-b6bd94640ead',1,2,-1);
+INSERT INTO doudou_turns VALUES('01a2c553-9aa9-7000-8db3-ece0b6b9ab43','case-stored-events.record','b7c03c20487bf6a06e7c70d08a4c7a5f','01a2c553-9aa4-7000-b114-7645f53f2a36',1,1,1);
+INSERT INTO doudou_turns VALUES('01a2c553-9aa9-7001-af85-5addf422ad26','case-stored-events.record','b2c3342bbd966a89d3ba64a6fb7b8c8c','01a2c553-9aa4-7001-9cda-950bb787a24e',1,1,1);
+INSERT INTO doudou_turns VALUES('01a2c553-a2ee-7000-941d-d923e172b6e6','case-stored-events.step','086341268bf77242e7d09350976c2741','01a2c553-a2ec-7000-981f-13cca8552db0',1,1,1);
+INSERT INTO doudou_turns VALUES('01a2c553-a2fa-7000-9fc9-8e10fdace1f2','case-stored-events.step','1b2de10f8c1ef5374636c2178237e31f','01a2c553-a2f8-7000-87e1-b4b7d7985b73',1,1,0);
+INSERT INTO doudou_turns VALUES('01a2c553-a30a-7000-8649-9652c185a5c5','case-stored-events.step','086341268bf77242e7d09350976c2741','01a2c553-a308-7000-82d7-a7e95f10d363',1,1,2);
+INSERT INTO doudou_turns VALUES('01a2c553-a310-7000-8121-adadfbe223c1','case-stored-events.step','1b2de10f8c1ef5374636c2178237e31f','01a2c553-a30e-7000-8e0c-d92106aac6fb',1,1,1);
+INSERT INTO doudou_turns VALUES('01a2c553-a321-7000-a064-43b603d39ba5','case-stored-events.step','086341268bf77242e7d09350976c2741','01a2c553-a31c-7000-bb4e-19db2d8b42c6',1,1,3);
+CREATE TABLE IF NOT EXISTS "doudou_logins" (id text NOT NULL PRIMARY KEY, kind text NOT NULL, holder text, parent text, account text, detail text, created_at bigint NOT NULL, expires_at bigint NOT NULL);
+INSERT INTO doudou_logins VALUES('0b6f1b65e94937dd9bfe484e5cd7f23bcf7e024a6bf340629060497d6411e6e8','known','','','','',1580515200000,1588291200000);
+INSERT INTO doudou_logins VALUES('904806fd4df03ce008e43883778e52c6ba0ef113793efae470c288dbe8e68fe9','session','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','','1','b833b7439f45982a2a5996606d11e59418cd636c2e7e68489cd71645b1743114',1580515200000,6980515200000);
+INSERT INTO doudou_logins VALUES('b7d3b39423a298f3ef71723c8c6337c6d399a197fa6288fd6962b370a251087f','access','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','904806fd4df03ce008e43883778e52c6ba0ef113793efae470c288dbe8e68fe9','1','1b2cf744a7e1fb5dfd93cc6c02acc3caf0f6021e98d031d870769fe8dfc0da4f',1580515200000,5180515200000);
+INSERT INTO doudou_logins VALUES('620279bdaa9192b82a570fa1effc97f415804b78823a07eef9d78c3a497e9142','access','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','904806fd4df03ce008e43883778e52c6ba0ef113793efae470c288dbe8e68fe9','1','1b2cf744a7e1fb5dfd93cc6c02acc3caf0f6021e98d031d870769fe8dfc0da4f',1580515200000,5180515200000);
+INSERT INTO doudou_logins VALUES('75b476d82e2853694a7161c1daa9f92ec387134066b0001124e3457783d06783','access','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','fb68e419984a9729cba089bd7b8583e8c0bca6c3a1fa83c7cf9282d08a374efa','1','1b2cf744a7e1fb5dfd93cc6c02acc3caf0f6021e98d031d870769fe8dfc0da4f',1580515200000,5180515200000);
+INSERT INTO doudou_logins VALUES('a0ab589b23ce27cd3c334e201a0e2c8b682f6b05d3ca2603c6736958642662fb','single-use','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','','1','643847262c5bdb33c2ebee6985cda96a4f461722cd67b383a06714ceff752d8c',1580515200000,7887715200000);
+INSERT INTO doudou_logins VALUES('926e18577633c9e66bd6d3fb493e518c2bb67628ae22517f54d9b4952dd6d70f','api-key','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','','1','{"name":"script","scopes":["read"]}',1580515200000,7887715200000);
+INSERT INTO doudou_logins VALUES('5a7b06e31504b243fcc2e90461bcb1965fa039ba9b4784ceb667ba88483abc44','api-key','30a97635c511b52d08a017c0aa702087d8f9c5b41a9818c83d4a85ed1094a507','','1','{"name":"other","scopes":["write"]}',1580515200000,7887715200000);
+CREATE TABLE IF NOT EXISTS "doudou_events" (id integer PRIMARY KEY, topic text NOT NULL, place bigint, mark bigint NOT NULL, line text NOT NULL, payload text NOT NULL, context text NOT NULL, placed_at bigint, expires_at bigint);
+INSERT INTO doudou_events VALUES(1,'desk.changes',1,261099701006474,'cb78c19f5b55f4b60e14f1c21d4d8fd5','{"org":1,"text":"a1"}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',1580515200000,7887715200000);
+INSERT INTO doudou_events VALUES(2,'desk.changes',2,108365871050595,'41a0075f770c6e2cb22c6eca9ed23711','{"org":2,"text":"b1"}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',1580515200000,7887715200000);
+INSERT INTO doudou_events VALUES(3,'desk.changes',3,137022005997621,'cb78c19f5b55f4b60e14f1c21d4d8fd5','{"org":1,"text":"a2"}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',1580515200000,7887715200000);
+INSERT INTO doudou_events VALUES(4,'desk.changes',4,172318768358932,'41a0075f770c6e2cb22c6eca9ed23711','{"org":2,"text":"b2"}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',1580515200000,7887715200000);
+INSERT INTO doudou_events VALUES(5,'desk.changes',5,18075208256698,'cb78c19f5b55f4b60e14f1c21d4d8fd5','{"org":1,"text":"a3"}','{"key":"tenant \"1\": Kunde \u00e9/7","tenant":"1"}',1580515200000,7887715200000);
+INSERT INTO doudou_events VALUES(6,'desk.changes',6,258534976062146,'41a0075f770c6e2cb22c6eca9ed23711','{"org":2,"text":"b3"}','{"key":"tenant \"2\": Kunde \u00e9/7","tenant":"2"}',1580515200000,7887715200000);
+CREATE TABLE IF NOT EXISTS "doudou_subscriptions" (id text NOT NULL PRIMARY KEY, last_event text NOT NULL, complete_at bigint NOT NULL, holder bigint NOT NULL, held_until bigint NOT NULL, is_gone integer NOT NULL, problem text);
+INSERT INTO doudou_subscriptions VALUES('desk.notes','4-9cb916f9e614',1580515200000,8799323083081956109,0,0,NULL);
+CREATE TABLE doudou_versions (id varchar(16) NOT NULL PRIMARY KEY, number bigint NOT NULL, service text NOT NULL, name text NOT NULL, has_started integer NOT NULL, seen_at bigint NOT NULL, needed_until bigint NOT NULL, definition text NOT NULL);
+INSERT INTO doudou_versions VALUES('eb193248cf794a4a',1,'desk','1.0.0',1,1798606919935,1798693379935,'[{"name":"account","columns":[{"name":"id","holds":{"integer":[0,18446744073709551615]},"inserts":"may_omit","is_nullable":false,"reads_zero":true},{"name":"name","holds":{"text":255},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"password_hash","holds":{"text":255},"inserts":"set","is_nullable":false,"reads_zero":true}],"rules":["primary key (id)","unique index (name)"],"details":247911287,"meanings":{}},{"name":"note","columns":[{"name":"id","holds":{"integer":[0,18446744073709551615]},"inserts":"may_omit","is_nullable":false,"reads_zero":true},{"name":"org_id","holds":{"integer":[0,18446744073709551615]},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"ticket_id","holds":{"integer":[0,18446744073709551615]},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"text","holds":{"text":255},"inserts":"set","is_nullable":false,"reads_zero":true}],"rules":["primary key (id)","index (org_id)","foreign key (ticket_id) to ticket","foreign key (org_id, ticket_id) to ticket"],"details":2603622619,"meanings":{}},{"name":"ticket","columns":[{"name":"id","holds":{"integer":[0,18446744073709551615]},"inserts":"may_omit","is_nullable":false,"reads_zero":true},{"name":"org_id","holds":{"integer":[0,18446744073709551615]},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"number","holds":{"integer":[0,4294967295]},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"subject","holds":{"text":255},"inserts":"set","is_nullable":false,"reads_zero":true},{"name":"body","holds":{"text":65535},"inserts":"set","is_nullable":false,"reads_zero":true}],"rules":["primary key (id)","unique index (org_id, number)","full-text index (subject, body)","unique index (org_id, id)"],"details":2326170055,"meanings":{}}]');
+CREATE TABLE doudou_steps (name varchar(190) NOT NULL PRIMARY KEY, kind varchar(16) NOT NULL, state text NOT NULL);
+CREATE TABLE doudou_history (id bigint NOT NULL PRIMARY KEY, started_at bigint NOT NULL, account text NOT NULL, caller text NOT NULL, statements text NOT NULL, outcome text NOT NULL);
+INSERT INTO doudou_history VALUES(1798606919854717489,1798606919855,'','desk 1.0.0 (eb1932)',replace('CREATE TABLE "ticket" (\n  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),\n  "org_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("org_id" >= 0),\n  "number" INTEGER /* int unsigned */ NOT NULL CHECK ("number" BETWEEN 0 AND 4294967295),\n  "subject" TEXT /* varchar(255) */ NOT NULL CHECK (length("subject") <= 255),\n  "body" TEXT /* text */ NOT NULL CHECK (length(CAST("body" AS BLOB)) <= 65535)\n) STRICT;\nCREATE UNIQUE INDEX "ticket.org_id_number_idx" ON "ticket" ("org_id", "number");\nCREATE UNIQUE INDEX "ticket.org_id_id_idx" ON "ticket" ("org_id", "id");\nCREATE VIRTUAL TABLE "ticket.doudou_search(subject,body)" USING fts5(c0, c1);\nCREATE TABLE "ticket.doudou_search(subject,body)_keys" (id INTEGER PRIMARY KEY, k0 INTEGER, UNIQUE (k0));\nCREATE TRIGGER "ticket.doudou_search(subject,body)_insert" AFTER INSERT ON "ticket" BEGIN\n  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id"));\n  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");\n  INSERT INTO "ticket.doudou_search(subject,body)_keys" (k0) SELECT NEW."id";\n  INSERT INTO "ticket.doudou_search(subject,body)" (rowid, c0, c1) SELECT "ticket.doudou_search(subject,body)_keys".id, own."subject", own."body" FROM "ticket.doudou_search(subject,body)_keys" CROSS JOIN "ticket" AS own ON ("ticket.doudou_search(subject,body)_keys".k0) = (own."id") WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");\nEND;\nCREATE TRIGGER "ticket.doudou_search(subject,body)_update" AFTER UPDATE ON "ticket" WHEN (NEW."subject", NEW."body") IS NOT (OLD."subject", OLD."body") OR (NEW."id") IS NOT (OLD."id") BEGIN\n  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id"));\n  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id");\n  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id"));\n  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");\n  INSERT INTO "ticket.doudou_search(subject,body)_keys" (k0) SELECT NEW."id";\n  INSERT INTO "ticket.doudou_search(subject,body)" (rowid, c0, c1) SELECT "ticket.doudou_search(subject,body)_keys".id, own."subject", own."body" FROM "ticket.doudou_search(subject,body)_keys" CROSS JOIN "ticket" AS own ON ("ticket.doudou_search(subject,body)_keys".k0) = (own."id") WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");\nEND;\nCREATE TRIGGER "ticket.doudou_search(subject,body)_delete" AFTER DELETE ON "ticket" BEGIN\n  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id"));\n  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id");\nEND;\nINSERT INTO "ticket.doudou_search(subject,body)_keys" (k0) SELECT own."id" FROM "ticket" AS own;\nINSERT INTO "ticket.doudou_search(subject,body)" (rowid, c0, c1) SELECT "ticket.doudou_search(subject,body)_keys".id, own."subject", own."body" FROM "ticket.doudou_search(subject,body)_keys" CROSS JOIN "ticket" AS own ON ("ticket.doudou_search(subject,body)_keys".k0) = (own."id");\nCREATE TABLE "note" (\n  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),\n  "org_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("org_id" >= 0),\n  "ticket_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("ticket_id" >= 0),\n  "text" TEXT /* varchar(255) */ NOT NULL CHECK (length("text") <= 255),\n  CONSTRAINT "fk_ticket_id_ticket_id" FOREIGN KEY ("ticket_id") REFERENCES "ticket" ("id"),\n  CONSTRAINT "fk_org_id_ticket_id_ticket_org_id_id" FOREIGN KEY ("org_id", "ticket_id") REFERENCES "ticket" ("org_id", "id")\n) STRICT;\nCREATE INDEX "note.org_id_idx" ON "note" ("org_id");\nCREATE INDEX "note.fk_ticket_id_ticket_id" ON "note" ("ticket_id");\nCREATE INDEX "note.fk_org_id_ticket_id_ticket_org_id_id" ON "note" ("org_id", "ticket_id");\nCREATE TABLE "account" (\n  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),\n  "name" TEXT /* varchar(255) */ NOT NULL CHECK (length("name") <= 255),\n  "password_hash" TEXT /* varchar(255) */ NOT NULL CHECK (length("password_hash") <= 255)\n) STRICT;\nCREATE UNIQUE INDEX "account.name_idx" ON "account" ("name")','\n',char(10)),'done');
+CREATE TABLE IF NOT EXISTS "ticket" (
+  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),
+  "org_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("org_id" >= 0),
+  "number" INTEGER /* int unsigned */ NOT NULL CHECK ("number" BETWEEN 0 AND 4294967295),
+  "subject" TEXT /* varchar(255) */ NOT NULL CHECK (length("subject") <= 255),
+  "body" TEXT /* text */ NOT NULL CHECK (length(CAST("body" AS BLOB)) <= 65535)
+) STRICT;
+INSERT INTO ticket VALUES(1,1,1,'Otter','eats green urchins');
+INSERT INTO ticket VALUES(2,2,1,'Otter','visits école');
+INSERT INTO ticket VALUES(3,1,2,'Walrus','urchins green otter');
+PRAGMA writable_schema=ON;
+INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','ticket.doudou_search(subject,body)','ticket.doudou_search(subject,body)',0,'CREATE VIRTUAL TABLE "ticket.doudou_search(subject,body)" USING fts5(c0, c1)');
+CREATE TABLE IF NOT EXISTS 'ticket.doudou_search(subject,body)_data'(id INTEGER PRIMARY KEY, block BLOB);
+INSERT INTO "ticket.doudou_search(subject,body)_data" VALUES(1,X'030308');
+INSERT INTO "ticket.doudou_search(subject,body)_data" VALUES(10,X'000000000103030003010101020101030101');
+INSERT INTO "ticket.doudou_search(subject,body)_data" VALUES(137438953473,X'0000003305306561747301060101020105677265656e010601010301056f74746572010202010775726368696e730106010104040b0c0a');
+INSERT INTO "ticket.doudou_search(subject,body)_data" VALUES(274877906945,X'00000027063065636f6c65020601010301056f7474657202020201067669736974730206010102040c0a');
+INSERT INTO "ticket.doudou_search(subject,body)_data" VALUES(412316860417,X'000000350630677265656e030601010301056f747465720306010104010775726368696e730306010102010677616c727573030202040c0c0e');
+CREATE TABLE IF NOT EXISTS 'ticket.doudou_search(subject,body)_idx'(segid, term, pgno, PRIMARY KEY(segid, term)) WITHOUT ROWID;
+INSERT INTO "ticket.doudou_search(subject,body)_idx" VALUES(1,X'',2);
+INSERT INTO "ticket.doudou_search(subject,body)_idx" VALUES(2,X'',2);
+INSERT INTO "ticket.doudou_search(subject,body)_idx" VALUES(3,X'',2);
+CREATE TABLE IF NOT EXISTS 'ticket.doudou_search(subject,body)_content'(id INTEGER PRIMARY KEY, c0, c1);
+INSERT INTO "ticket.doudou_search(subject,body)_content" VALUES(1,'Otter','eats green urchins');
+INSERT INTO "ticket.doudou_search(subject,body)_content" VALUES(2,'Otter','visits école');
+INSERT INTO "ticket.doudou_search(subject,body)_content" VALUES(3,'Walrus','urchins green otter');
+CREATE TABLE IF NOT EXISTS 'ticket.doudou_search(subject,body)_docsize'(id INTEGER PRIMARY KEY, sz BLOB);
+INSERT INTO "ticket.doudou_search(subject,body)_docsize" VALUES(1,X'0103');
+INSERT INTO "ticket.doudou_search(subject,body)_docsize" VALUES(2,X'0102');
+INSERT INTO "ticket.doudou_search(subject,body)_docsize" VALUES(3,X'0103');
+CREATE TABLE IF NOT EXISTS 'ticket.doudou_search(subject,body)_config'(k PRIMARY KEY, v) WITHOUT ROWID;
+INSERT INTO "ticket.doudou_search(subject,body)_config" VALUES('version',4);
+CREATE TABLE IF NOT EXISTS "ticket.doudou_search(subject,body)_keys" (id INTEGER PRIMARY KEY, k0 INTEGER, UNIQUE (k0));
+INSERT INTO "ticket.doudou_search(subject,body)_keys" VALUES(1,1);
+INSERT INTO "ticket.doudou_search(subject,body)_keys" VALUES(2,2);
+INSERT INTO "ticket.doudou_search(subject,body)_keys" VALUES(3,3);
+CREATE TABLE IF NOT EXISTS "note" (
+  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),
+  "org_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("org_id" >= 0),
+  "ticket_id" INTEGER /* bigint unsigned */ NOT NULL CHECK ("ticket_id" >= 0),
+  "text" TEXT /* varchar(255) */ NOT NULL CHECK (length("text") <= 255),
+  CONSTRAINT "fk_ticket_id_ticket_id" FOREIGN KEY ("ticket_id") REFERENCES "ticket" ("id"),
+  CONSTRAINT "fk_org_id_ticket_id_ticket_org_id_id" FOREIGN KEY ("org_id", "ticket_id") REFERENCES "ticket" ("org_id", "id")
+) STRICT;
+INSERT INTO note VALUES(1,1,1,'a1');
+INSERT INTO note VALUES(2,2,2,'b1');
+CREATE TABLE IF NOT EXISTS "account" (
+  "id" INTEGER /* bigint unsigned */ PRIMARY KEY AUTOINCREMENT CHECK ("id" >= 0),
+  "name" TEXT /* varchar(255) */ NOT NULL CHECK (length("name") <= 255),
+  "password_hash" TEXT /* varchar(255) */ NOT NULL CHECK (length("password_hash") <= 255)
+) STRICT;
+INSERT INTO account VALUES(1,'ada','$argon2id$v=19$m=19456,t=2,p=1$gOhwONxdfnucNQmn2WYYZA$HJ+1gE1ssOe5BUBx9jLhxN1h4BMr5pMd1OXsDUVQ14k');
+DELETE FROM sqlite_sequence;
+INSERT INTO sqlite_sequence VALUES('ticket',3);
+INSERT INTO sqlite_sequence VALUES('note',2);
+INSERT INTO sqlite_sequence VALUES('account',1);
+CREATE INDEX "doudou_jobs_due" ON "doudou_jobs" (kind, format, due_at);
+CREATE UNIQUE INDEX "doudou_jobs_key" ON "doudou_jobs" (unique_key, kind) WHERE unique_key IS NOT NULL;
+CREATE INDEX "doudou_keys_expiry" ON "doudou_keys" (expires_at);
+CREATE INDEX "doudou_turns_line" ON "doudou_turns" (line, place);
+CREATE INDEX "doudou_turns_state" ON "doudou_turns" (state, kind, line);
+CREATE INDEX "doudou_logins_holder" ON "doudou_logins" (holder, kind);
+CREATE INDEX "doudou_logins_expiry" ON "doudou_logins" (expires_at);
+CREATE INDEX "doudou_events_new" ON "doudou_events" (topic, place, id) WHERE place IS NULL;
+CREATE UNIQUE INDEX "doudou_events_place" ON "doudou_events" (topic, place) WHERE place IS NOT NULL;
+CREATE INDEX "doudou_events_line" ON "doudou_events" (line, place) WHERE place IS NOT NULL;
+CREATE UNIQUE INDEX "ticket.org_id_number_idx" ON "ticket" ("org_id", "number");
+CREATE UNIQUE INDEX "ticket.org_id_id_idx" ON "ticket" ("org_id", "id");
+CREATE TRIGGER "ticket.doudou_search(subject,body)_insert" AFTER INSERT ON "ticket" BEGIN
+  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id"));
+  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");
+  INSERT INTO "ticket.doudou_search(subject,body)_keys" (k0) SELECT NEW."id";
+  INSERT INTO "ticket.doudou_search(subject,body)" (rowid, c0, c1) SELECT "ticket.doudou_search(subject,body)_keys".id, own."subject", own."body" FROM "ticket.doudou_search(subject,body)_keys" CROSS JOIN "ticket" AS own ON ("ticket.doudou_search(subject,body)_keys".k0) = (own."id") WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");
+END;
+CREATE TRIGGER "ticket.doudou_search(subject,body)_update" AFTER UPDATE ON "ticket" WHEN (NEW."subject", NEW."body") IS NOT (OLD."subject", OLD."body") OR (NEW."id") IS NOT (OLD."id") BEGIN
+  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id"));
+  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id");
+  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id"));
+  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");
+  INSERT INTO "ticket.doudou_search(subject,body)_keys" (k0) SELECT NEW."id";
+  INSERT INTO "ticket.doudou_search(subject,body)" (rowid, c0, c1) SELECT "ticket.doudou_search(subject,body)_keys".id, own."subject", own."body" FROM "ticket.doudou_search(subject,body)_keys" CROSS JOIN "ticket" AS own ON ("ticket.doudou_search(subject,body)_keys".k0) = (own."id") WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (NEW."id");
+END;
+CREATE TRIGGER "ticket.doudou_search(subject,body)_delete" AFTER DELETE ON "ticket" BEGIN
+  DELETE FROM "ticket.doudou_search(subject,body)" WHERE rowid = (SELECT id FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id"));
+  DELETE FROM "ticket.doudou_search(subject,body)_keys" WHERE ("ticket.doudou_search(subject,body)_keys".k0) = (OLD."id");
+END;
+CREATE INDEX "note.org_id_idx" ON "note" ("org_id");
+CREATE INDEX "note.fk_ticket_id_ticket_id" ON "note" ("ticket_id");
+CREATE INDEX "note.fk_org_id_ticket_id_ticket_org_id_id" ON "note" ("org_id", "ticket_id");
+CREATE UNIQUE INDEX "account.name_idx" ON "account" ("name");
+PRAGMA writable_schema=OFF;
+COMMIT;

@@ -93,8 +93,8 @@ async fn check_events(db: &Db, held: &Held) -> Result<()> {
     for (tenant, after, wanted) in [
         (&one, "since-0", "a1 a2 a3 a4"),
         (&two, "since-0", "b1 b2 b3 b4"),
-        (&one, &held.last_event_id, "a3 a4"),
-        (&two, &held.position, "b2 b3 b4"),
+        (&one, held.last_event_id.as_str(), "a3 a4"),
+        (&two, held.position.as_str(), "b2 b3 b4"),
     ] {
         assert_events(CHANGES.stream(tenant, KEY, Some(after.to_owned())).await?, wanted).await;
     }

@@ -19,7 +19,7 @@ async fn check(set: &Set, restored: &Restored) -> Result<()> {
     if has_zones && set.release >= FIRST_WITH_ZONE_RECORDS {
         let in_utc = restored.connect(&[]).await?;
         let start = in_utc.release(TABLES, "forum", "1.1.0");
-        fails!(async { start.await }, Error::Config(_), "has stored its times in Asia/Shanghai");
+        fails!(start, Error::Config(_), "has stored its times in Asia/Shanghai");
         in_utc.close().await;
     }
 

@@ -72,7 +72,8 @@ pub(crate) struct Restored {
 impl Restored {
     /// Connects as a service does in production, with these further variables.
     pub(crate) async fn connect(&self, variables: &[(&str, &str)]) -> Result<Db> {
-        let variables = [variables, &[("DATABASE_URL", &self.url), ("GDD_ENV", "prod")]].concat();
+        let own = [("DATABASE_URL", self.url.as_str()), ("GDD_ENV", "prod")];
+        let variables = [variables, &own[..]].concat();
         Ok(Db::connect_with(orm::options(&variables)?).await?)
     }
 
@@ -112,7 +113,7 @@ pub(crate) fn sets(program: &'static str, database: Database) -> Vec<Set> {
     sets
 }
 
-/// Restores each set of a program on a database, and checks it. A missing set fails.
+/// Restores each set of a program on a database, and checks it.
 #[allow(clippy::print_stderr, reason = "the output of a failed test names its set")]
 pub(crate) async fn check_each(
     program: &'static str,
@@ -126,8 +127,29 @@ pub(crate) async fn check_each(
         Database::MySql => needs!(MySql),
     }
     for set in sets(program, database) {
-        eprintln!("{}", set.file("sql").display());
-        let restored = restore(database, &read(&set.file("sql"))).await;
+        let dump = set.file("sql");
+        // `no_set_is_missing` fails for it, so that the other sets are still checked.
+        if !dump.exists() {
+            continue;
+        }
+        eprintln!("{}", dump.display());
+        let restored = restore(database, &read(&dump)).await;
         Box::pin(check(&set, &restored)).await.unwrap();
     }
+}
+
+#[test]
+fn no_set_is_missing() {
+    let mut missing = Vec::new();
+    for (program, _) in FIRST_RELEASES {
+        for database in [Database::Sqlite, Database::Postgres, Database::MariaDb, Database::MySql] {
+            // Its columns have types of MySQL.
+            if program == "invoices" && database == Database::Postgres {
+                continue;
+            }
+            missing.extend(sets(program, database).iter().map(|set| set.file("sql")));
+        }
+    }
+    missing.retain(|dump| !dump.exists());
+    assert!(missing.is_empty(), "{missing:#?}");
 }

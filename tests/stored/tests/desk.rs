@@ -9,7 +9,7 @@ use desk::dao::ticket::{self, search::WORDS};
 use desk::domain::Ticket;
 use desk::svc::{Change, ChoresJobs};
 use desk::{App, CHANGES, Held, KEY, PASSWORD, YEAR, at, notes};
-use doudou_rt::db::Db;
+use doudou_rt::db::{Db, Tenant};
 use doudou_rt::jobs::{self, TestWorker};
 use doudou_rt::{Config, EventStream, Result, Server};
 use doudou_test_support::program::WAIT_TIMEOUT;
@@ -69,7 +69,7 @@ async fn check_rows(db: &Db) -> Result<()> {
     let new = || ticket::New { number: 2, subject: "Narwhal".into(), body: "dives".into() };
     assert!(one.insert(new()).await.is_err(), "a tenant's number can be used twice");
 
-    let search = async |db: &Db, text: &str| {
+    let search = async |db: &Db<Tenant>, text: &str| {
         let tickets = db.list(WORDS.matches(text).sort(ticket::ID.asc())).await.unwrap();
         tickets.iter().map(|ticket| ticket.id).collect::<Vec<_>>()
     };

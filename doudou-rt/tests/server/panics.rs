@@ -33,7 +33,7 @@ impl Service for Faulty {
 
 #[tokio::test]
 async fn a_panic_of_an_error_conversion_is_a_plain_500() {
-    Envelope::enable();
+    ErrorFormat::enable();
     let server = Running::serve(Faulty, config()).await;
     let mut wire = Wire::connect(&server.address).await;
     for (path, status) in [("/conversion", 500), ("/envelope", 500), ("/other", 404)] {

@@ -42,7 +42,7 @@ struct Detail {
     only_tenant: Option<String>,
     /// The tag of the account's table; see `owners`.
     table: Option<String>,
-    /// Stored keys have this member under either name. Only its entry for the password is read.
+    /// Stored as `marks`. doudou 0.1.13 renamed the member to `digests` when an account changed.
     #[serde(
         default,
         rename = "marks",

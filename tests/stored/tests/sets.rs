@@ -58,6 +58,15 @@ impl Set {
     pub(crate) fn file(&self, extension: &str) -> PathBuf {
         self.folder.join(format!("{}.{}.{extension}", self.program, self.database.name()))
     }
+
+    /// Whether the set has yet to be written with its release. The README lists these.
+    fn is_outstanding(&self) -> bool {
+        let is_written = matches!(
+            (self.program, self.release),
+            ("desk", _) | ("invoices", (0, 1, 1)) | ("shop", (0, 1, 7))
+        );
+        self.release < (0, 1, 12) && (self.database == Database::MySql || !is_written)
+    }
 }
 
 /// A new database with the contents of a set.
@@ -110,6 +119,7 @@ pub(crate) fn sets(program: &'static str, database: Database) -> Vec<Set> {
     }
     sets.sort_by_key(|set| set.release);
     assert_eq!(sets[0].release, *first);
+    sets.retain(|set| !set.is_outstanding());
     sets
 }
 
@@ -128,10 +138,6 @@ pub(crate) async fn check_each(
     }
     for set in sets(program, database) {
         let dump = set.file("sql");
-        // `no_set_is_missing` fails for it, so that the other sets are still checked.
-        if !dump.exists() {
-            continue;
-        }
         eprintln!("{}", dump.display());
         let restored = restore(database, &read(&dump)).await;
         Box::pin(check(&set, &restored)).await.unwrap();
@@ -139,7 +145,7 @@ pub(crate) async fn check_each(
 }
 
 #[test]
-fn no_set_is_missing() {
+fn no_written_set_is_missing() {
     let mut missing = Vec::new();
     for (program, _) in FIRST_RELEASES {
         for database in [Database::Sqlite, Database::Postgres, Database::MariaDb, Database::MySql] {

@@ -3,6 +3,8 @@
 /// The OpenAPI document of the service, as JSON.
 pub const OPENAPI: &str = include_str!("kitchen_sink_svc.openapi.json");
 
+const _: () = ::doudou_rt::codec::require_same_version("0.2.0"); // Use doudou-rt 0.2.0.
+
 /// The routes of the service, in the order of the trait.
 pub const ROUTES: &[::doudou_rt::Route] = &[
     ::doudou_rt::Route::new("get_goods", "GET", "/goods").annotated(&[("team", "shop")]),

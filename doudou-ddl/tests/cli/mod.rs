@@ -76,7 +76,7 @@ fn a_bare_prefix_needs_its_variable() {
 }
 
 #[test]
-fn a_local_file_causes_a_warning_only_if_it_has_no_effect() {
+fn a_local_file_is_refused_only_if_it_has_no_effect() {
     let url = "DATABASE_URL=sqlite::memory:\n";
     let host = "# CR\rDB_HOST=localhost\r";
     let run = |shared, local| {
@@ -85,12 +85,11 @@ fn a_local_file_causes_a_warning_only_if_it_has_no_effect() {
     };
     for shared in ["DATABASE_URL=sqlite://other.db", host] {
         let overridden = run(shared, url);
-        assert!(!overridden.err.contains("warning"), "{overridden:?}");
+        assert!(!overridden.err.contains("two databases"), "{overridden:?}");
     }
     let ignored = run(url, host);
-    let warning =
-        "warning: two databases are configured: DB_HOST in .env.local is `localhost`, but";
-    assert!(ignored.err.starts_with(warning), "{ignored:?}");
+    let refusal = "two databases are configured: DB_HOST in .env.local is `localhost`, but";
+    assert!(ignored.error().starts_with(refusal), "{ignored:?}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! tick runs once and in order, and the credentials and the gRPC numbers stay valid.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use desk::api::DeskServer;
 use desk::dao::note;
@@ -139,7 +140,8 @@ async fn check_runs(db: &Db, app: &App, reminders: &[&str]) -> Result<()> {
 /// Moves the clock to 2120, so that the ticks don't depend on today's date.
 async fn check_later_jobs(db: &Db, app: &App) -> Result<()> {
     let worker = TestWorker::starting_at(app.worker(), db, at("2120-01-01T00:00:00Z")).await;
-    worker.run_due().await;
+    // If the job of a schedule's last tick hasn't run yet, the next ticks wait up to 10 minutes.
+    worker.advance(Duration::from_hours(1)).await;
     check_runs(db, app, &["other"]).await?;
 
     ChoresJobs::report(2).unschedule(&db.tenant(2_u64), KEY).await?;

@@ -85,7 +85,10 @@ fn diff_takes_a_new_line_for_the_width_of_columns_as_true_of_both_versions() {
     };
     set(false);
     let output = folder.run(0, "doudou diff");
-    assert!(output.contains("its effect isn't compared") && !output.contains("sold_at"), "{output}");
+    assert!(
+        output.contains("its effect isn't compared") && !output.contains("sold_at"),
+        "{output}"
+    );
 
     folder.run(0, commit);
     set(true);

@@ -191,12 +191,12 @@ fn a_key_that_would_be_written_twice_is_reported() {
         pub struct C { c: u8 } #[serde(tag = "t", content = "v")] pub enum V { A { id: u8 } }
         #[serde(tag = "u")] pub struct U {} type Rest = std::collections::HashMap<String, u8>;"#;
     for (item, expected) in [
-        ("pub struct S { id: u8, @ e: E }", "warning: two fields are called `id`"),
-        ("pub struct S { @ e: E, kind: u8 }", "warning: two fields are called `kind`"),
-        ("pub struct S { @ a: C, @ e: E }", "warning: two fields are called `c`"),
-        ("pub struct S { v: u8, @ e: V }", "warning: two fields are called `v`"),
+        ("pub struct S { id: u8, @ e: E }", "error: two fields are called `id`"),
+        ("pub struct S { @ e: E, kind: u8 }", "error: two fields are called `kind`"),
+        ("pub struct S { @ a: C, @ e: E }", "error: two fields are called `c`"),
+        ("pub struct S { v: u8, @ e: V }", "error: two fields are called `v`"),
         ("pub struct S { u: u8, @ e: U }", "error: two fields are called `u`"),
-        (r#"#[serde(tag = "id")] pub enum S { A(E) }"#, "warning: two fields are called `id`"),
+        (r#"#[serde(tag = "id")] pub enum S { A(E) }"#, "error: two fields are called `id`"),
         (r#"#[serde(tag = "kind")] pub enum S { A { @ e: E } }"#, "the tag has this name too"),
         ("pub struct S { @ a: E, @ b: E }", "warning: `a` and `b` read the same keys"),
         ("pub struct S { @ a: E, @ b: Rest }", "warning: `a` and `b` read the same keys"),

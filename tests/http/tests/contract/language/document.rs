@@ -30,7 +30,7 @@ fn one_way_fields_are_accepted_only_where_no_value_is_lost() {
         (r#"serde(deserialize_with = "f")"#, Some("integer"), [true; 4]),
         (r#"serde(serialize_with = "f", deserialize_with = "g")"#, Some("string"), [true; 4]),
         (r#"serde_as(as = "F")"#, Some("string"), [true; 4]),
-        (r#"serde_as(as = "F")"#, None, [false; 4]),
+        (r#"serde_as(as = "F")"#, None, [true; 4]),
         (r#"serde_as(as = "_")"#, None, [true; 4]),
     ] {
         let kind = kind.map_or_default(|kind| format!("#[schema(type = {kind:?})]"));

@@ -72,7 +72,7 @@ async fn every_location_accepts_the_same_spellings() {
         ("IDS[10]=1&IDS[9]=2", json!({"ids": [2, 1]})),
         ("ids=1&ids[]=1", json!({"ids": [1]})),
         ("ids=1&ids=2&ids=", json!({"ids": [1, 2]})),
-        ("maxGrams=1&maxGrams=&fragile=&fragile=on", json!({"fragile": true})),
+        ("maxGrams=&maxGrams=1&fragile=&fragile=on", json!({"maxGrams": 1, "fragile": true})),
         ("max_grams=007", json!({"maxGrams": 7})),
         ("max[grams]=7&MAX-GRAMS=7&maxGrams=7", json!({"maxGrams": 7})),
         ("price=12345678901234567.89", json!({"price": "12345678901234567.89"})),

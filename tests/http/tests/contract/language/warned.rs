@@ -79,7 +79,7 @@ async fn different_values_for_one_parameter_are_refused() {
     };
     for (target, body, name) in [
         ("/books?size=1&size=", "", "size"),
-        ("/books?Lng=1&Lng=2", "", "lng"),
+        ("/books?Lng=1&Lng=2", "", "Lng"),
         ("/kept?limit=1&limit=2", "", "limit"),
         ("/choices?id=1", "id=2", "id"),
         ("/photos", &parts(&["caption", "caption"]), "caption"),

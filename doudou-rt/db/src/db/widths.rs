@@ -69,7 +69,8 @@ fn refusal(table: &str, columns: &[String]) -> Error {
     Error::Schema(format!(
         "the stored type of {} is narrower than the default one; add a line to \
          `[package.metadata.doudou]` in Cargo.toml: `wide-columns = false` keeps the columns, and \
-         `wide-columns = true` and a sync widen them",
+         `wide-columns = true` and a sync widen them; `false` narrows all wide columns of the \
+         package, so if there are any, keep these with `#[dd(type = \"…\")]` on their fields",
         names.join(", ")
     ))
 }

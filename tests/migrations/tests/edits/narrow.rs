@@ -69,6 +69,20 @@ async fn a_stated_type_needs_no_line() {
 }
 
 #[tokio::test]
+async fn the_line_that_would_narrow_other_columns_is_not_offered() {
+    const FIELDS: &str = "a: Option<rust_decimal::Decimal>, b: Option<rust_decimal::Decimal>";
+    let stated = format!(r#"#[dd(type = "decimal(6,2)")] {FIELDS}"#);
+    for mut project in Project::on(&[Engine::MySql, Engine::MariaDb, Engine::Sqlite]).await {
+        project.set_metadata("");
+        project.begin(&stated, "INSERT INTO north_item VALUES (1, NULL, NULL)").await;
+        declare(&project, FIELDS);
+        let run = project.run("sync").ended(2).prints("`north_item.a`").prints("#[dd(type = ");
+        let run = run.prints("would narrow other columns, such as `north_item.b`");
+        assert!(!run.err.contains("`wide-columns = false` keeps"), "{run:?}");
+    }
+}
+
+#[tokio::test]
 async fn an_edition_line_has_no_effect() {
     for mut project in Project::on(ALL_ENGINES).await {
         project.set_metadata(NARROW);

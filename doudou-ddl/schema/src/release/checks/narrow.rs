@@ -35,12 +35,15 @@ pub(super) async fn undecided(Review { release, connection, pass, .. }: Review<'
         described.set_actual(release.describe(connection, &tables).await?.tables);
     }
 
-    let mut columns = Vec::new();
+    let (mut columns, mut wide) = (Vec::new(), None);
     for table in candidates {
         let Some(actual) = facts.table_of(table).or(described.table_of(table)) else { continue };
         for field in &table.columns {
-            if is_stored_narrow(facts.kind, field, actual) {
-                columns.push((&table.name, &field.name));
+            let Some(narrow) = narrow(facts.kind, field) else { continue };
+            match stored(facts.kind, field, actual) {
+                Some(stored) if stored == narrow => columns.push((&table.name, &field.name)),
+                Some(_) => wide = wide.or(Some((&table.name, &field.name))),
+                None => {}
             }
         }
     }
@@ -52,11 +55,19 @@ pub(super) async fn undecided(Review { release, connection, pass, .. }: Review<'
     if columns.len() > SHOWN {
         names += &format!(" and {} more", columns.len() - SHOWN);
     }
-    let text = format!(
-        "some columns are narrower than the default type of their fields: {names}; add a line to \
-         `[package.metadata.doudou]` in Cargo.toml: `wide-columns = false` keeps the columns, and \
-         `wide-columns = true` widens them, which rebuilds their tables"
-    );
+    let cure = match wide {
+        None => "add a line to `[package.metadata.doudou]` in Cargo.toml: `wide-columns = false` \
+                 keeps the columns, and `wide-columns = true` widens them, which rebuilds their \
+                 tables"
+            .to_owned(),
+        Some((table, field)) => format!(
+            "keep them with `#[dd(type = \"…\")]` on their fields, or add `wide-columns = true` to \
+             `[package.metadata.doudou]` in Cargo.toml, which rebuilds their tables; `false` would \
+             narrow other columns, such as `{table}.{field}`"
+        ),
+    };
+    let text =
+        format!("some columns are narrower than the default type of their fields: {names}; {cure}");
     Ok(vec![Finding::of_table(first_table, text)])
 }
 
@@ -66,9 +77,8 @@ fn narrow(kind: Kind, field: &Column) -> Option<Capacity> {
     if narrow == kind.capacity(&Table::default(), field) { None } else { Some(narrow) }
 }
 
-/// Whether the column of a field, under its present or its former name, has the narrow type.
-fn is_stored_narrow(kind: Kind, field: &Column, actual: &Table) -> bool {
+/// Returns the capacity of a field's column, under its present or its former name.
+fn stored(kind: Kind, field: &Column, actual: &Table) -> Option<Capacity> {
     let former = field.renamed_from.as_deref().and_then(|name| actual.column(name));
-    let Some(column) = actual.column(&field.name).or(former) else { return false };
-    narrow(kind, field) == Some(kind.capacity(actual, column))
+    Some(kind.capacity(actual, actual.column(&field.name).or(former)?))
 }

@@ -165,8 +165,8 @@ async fn a_service_migrates_through_its_direct_url() {
         let database = server.database("direct").await;
         let habits = Habits { pools_sessions: true, ..Habits::default() };
         let proxy = SqlProxy::start(&database, habits).await;
-        let error = start(&proxy.url, &[ALLOWED]).await.unwrap_err().to_string();
-        assert!(error.contains("set DB_DIRECT_URL"), "{error}");
+        let error = start(&proxy.url, &[("DB_DIRECT_URL", &database.url)]).await.unwrap_err();
+        assert!(error.to_string().contains(ALLOWED.0), "{error}");
 
         let other = server.database("other").await;
         let error = start(&proxy.url, &[ALLOWED, ("DB_DIRECT_URL", &other.url)]).await.unwrap_err();

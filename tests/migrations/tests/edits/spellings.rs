@@ -54,6 +54,10 @@ async fn a_script_from_a_server_that_ignores_case_runs_on_any_other() {
             let script = project.run("--pre=BIZ_ plan --format sql").ended(0).out;
             project.run("--pre=BIZ_ sync").ended(0);
 
+            // The other database has another name.
+            let is_guard = |line: &str| line.contains("written for another database");
+            let script: String =
+                script.split_inclusive('\n').filter(|line| !is_guard(line)).collect();
             other.declare(&structs);
             other.script(&script).await.expect(&script);
             other.run("--pre=BIZ_ check").ended(0);

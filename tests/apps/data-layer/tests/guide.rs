@@ -23,7 +23,6 @@ async fn it_runs_on_each_database() {
     let folder = tempfile::tempdir().unwrap();
     let file = "\u{feff}GDD_ENV=dev\r\nDATABASE_URL=\"sqlite://app.db?mode=rwc\"\r\n";
     std::fs::write(folder.path().join(".env"), file).unwrap();
-    std::fs::write(folder.path().join(".env.other"), "DB_SYNC=never").unwrap();
     let run = |variable: Option<(&str, &str)>, error: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-data-guide"));
         let output = command.current_dir(&folder).env_clear().envs(variable).output().unwrap();
@@ -31,6 +30,8 @@ async fn it_runs_on_each_database() {
         assert!(output.status.success() == error.is_empty() && log.contains(error), "{log}");
     };
     run(Some(("GDD_ENV", "prod")), "run `doudou ddl sync`");
+    let other = "DATABASE_URL=sqlite://app.db?mode=rwc\nDB_SYNC=never";
+    std::fs::write(folder.path().join(".env.other"), other).unwrap();
     run(Some(("GDD_ENV", "other")), "DB_SYNC is `never`");
     run(Some(("DB_SCHEMA", "other")), "two databases");
     run(None, "");

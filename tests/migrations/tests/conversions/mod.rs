@@ -255,7 +255,8 @@ impl Bench {
             .flat_map(|change| &change.at_stake);
         let mut found = BTreeMap::new();
         for stake in stakes.filter(|stake| stake.rows != Some(0)) {
-            if allow.is_some() && !stake.remark.contains(" → ") {
+            if allow.is_some() && !stake.example.as_ref().is_some_and(|text| text.contains(" → "))
+            {
                 return Err(format!("no example: {stake}").into());
             }
             found.extend(self.counted(stake, rows).await?);

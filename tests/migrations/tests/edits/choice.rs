@@ -263,10 +263,11 @@ fn only_a_sign_of_another_database_is_a_doubt() {
 
 #[test]
 fn an_unset_variable_that_hides_a_setting_is_named() {
-    for name in ["DATABASE_URL", "DB_TIME_ZONE"] {
+    for (name, database) in [("DATABASE_URL", ""), ("DB_TIME_ZONE", "DATABASE_URL=sqlite://own.db")]
+    {
         let folder = Folder::new()
             .with(".env", "DATABASE_URL=sqlite://sample.db\nDB_TIME_ZONE=+08:00")
-            .with(".env.prod", &format!("{name}=${{{name}}}"));
+            .with(".env.prod", &format!("{name}=${{{name}}}\n{database}"));
         for (flag, profile) in [("--env prod", ""), ("", "prod")] {
             let run = folder.run(&format!("{flag} lock-status"), &[("GDD_ENV", profile)]);
             run.ended(2).prints(&format!("an unset variable empties {name} (.env.prod:1)"));

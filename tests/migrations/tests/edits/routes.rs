@@ -210,7 +210,7 @@ async fn a_script_cuts_only_as_many_values_as_it_says() {
 }
 
 #[tokio::test]
-async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
+async fn nothing_is_changed_while_a_named_file_means_another_database() {
     for (mut project, staging) in
         Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await)
     {
@@ -219,19 +219,21 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
         for text in [format!("DATABASE_URL={}", staging.url), "DB_SCHEMA=staging".to_owned()] {
             std::fs::write(&file, text).unwrap();
             declare(&project, "a: i32, b: Option<i32>");
-            project.run("--env staging -q sync").ended(0).prints("two databases");
+            project.run("--env staging -q sync").ended(2).prints("two databases");
             for fields in ["b: Option<i32>", r#"#[dd(rename_from = "a")] c: i32, b: Option<i32>"#] {
                 declare(&project, fields);
-                project.run(&format!("--env staging {SYNC}")).ended(1).prints("disagree");
+                project.run(&format!("--env staging {SYNC}")).ended(2).prints("two databases");
             }
         }
         let nested = project.root().join("nested");
         std::fs::write(nested, format!("OWN={}\nDATABASE_URL=${{OWN}}", staging.url)).unwrap();
         let mut command = project.command(&format!("--env nested {SYNC}"));
         let output = command.env_remove("DATABASE_URL").env("OWN", &project.url).output();
-        crate::cli::Run::from(output.unwrap()).ended(1).prints("disagree");
-        project.run("--env staging forget shop").ended(2).prints("disagree");
-        project.run("--env staging sync -r --overwrite").ended(2).prints("disagree");
+        crate::cli::Run::from(output.unwrap()).ended(2).prints("two databases");
+        project.run("--env staging forget shop").ended(2).prints("two databases");
+        project.run("--env staging sync -r --overwrite").ended(2).prints("two databases");
+        declare(&project, "a: i32");
+        project.run("check").ended(0);
         assert_eq!(project.value("SELECT a FROM north_item").await, "7");
         // Another password is no other database.
         std::fs::write(&file, format!("DATABASE_URL={}", project.url.replace("secret", "other")))

@@ -160,8 +160,9 @@ async fn the_projects_zone_applies_to_a_database_that_a_flag_selects() {
     for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "");
         std::fs::write(project.root().join(".env"), "DB_TIME_ZONE=+08:00").unwrap();
-        std::fs::write(project.root().join("other.env"), "").unwrap();
         project.url += "?loc=UTC";
+        let other = format!("DATABASE_URL={}", project.url);
+        std::fs::write(project.root().join("other.env"), other).unwrap();
         for flag in ["--env other.env".to_owned(), format!("--url {}", project.url)] {
             project.run(&format!("{flag} plan")).ended(2).prints("DB_TIME_ZONE is +08:00");
         }

@@ -7,7 +7,7 @@ use std::path::Path;
 use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
 use doudou_schema::Kind;
 use doudou_schema::declared::{Table, TableName};
-use doudou_schema::release::{Comparison, Difference, Finding, compare, compare_with};
+use doudou_schema::release::{Comparison, Difference, Finding, compare_with};
 
 use super::folders::Folders;
 use crate::outcome::{Result, failure};
@@ -86,30 +86,7 @@ fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind) -> Comparison 
     old.tables.retain(|table| !views.contains(&table.full_name()));
     new.tables.retain(|table| !views.contains(&table.full_name()));
 
-    follow_new_mapping(&mut old.tables, &new.tables, kind);
     compare_with(kind, &old.tables, "the old version", &new.tables, new.numbered_enums)
-}
-
-/// Gives the old tables the `wide-columns` of the new ones, if only the new manifest has that line.
-///
-/// Without the line, only the database tells whether its columns are narrow, and the line is added
-/// to say what should become of them.
-fn follow_new_mapping(old: &mut [Table], new: &[Table], kind: Kind) {
-    let Some(is_wide) = new.first().and_then(|table| table.wide_columns) else { return };
-    if old.iter().any(|table| table.wide_columns.is_some()) {
-        return;
-    }
-    let with_other_mapping: Vec<_> =
-        old.iter().map(|table| Table { wide_columns: Some(!is_wide), ..table.clone() }).collect();
-    for table in &mut *old {
-        table.wide_columns = Some(is_wide);
-    }
-    if !compare(kind, &with_other_mapping, "", old).is_empty() {
-        output::warning(
-            "only the new version sets `wide-columns`, so its effect isn't compared; `doudou ddl \
-             plan` shows whether it changes the columns",
-        );
-    }
 }
 
 /// The numbers of reported changes.

@@ -70,32 +70,6 @@ fn diff_reports_the_additions_that_a_sync_refuses() {
 }
 
 #[test]
-fn diff_takes_a_new_line_for_the_width_of_columns_as_true_of_both_versions() {
-    let folder = Folder::project("wideshop");
-    let field = "    #[serde(skip)]\n    pub sold_at: Option<chrono::DateTime<chrono::Utc>>,\n";
-    let price = "    pub price: u32,\n";
-    folder.replace("src/domain/book.rs", price, &[price, field].concat());
-    let commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -qm a";
-    folder.run(0, &format!("git init -q && {commit}"));
-
-    let manifest = folder.read("Cargo.toml");
-    let set = |is_wide: bool| {
-        let line = format!("\n[package.metadata.doudou]\nwide-columns = {is_wide}\n");
-        folder.write("Cargo.toml", &(manifest.clone() + &line));
-    };
-    set(false);
-    let output = folder.run(0, "doudou diff");
-    assert!(
-        output.contains("its effect isn't compared") && !output.contains("sold_at"),
-        "{output}"
-    );
-
-    folder.run(0, commit);
-    set(true);
-    folder.expect(1, "doudou diff", &["breaking   book: change `sold_at`"]);
-}
-
-#[test]
 fn diff_reports_types_that_may_not_read_the_stored_values() {
     let folder = Folder::project("jsonshop");
     let book = "src/domain/book.rs";

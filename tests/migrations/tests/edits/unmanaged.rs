@@ -125,9 +125,8 @@ async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
             &project,
             r#"#[dd(unique, check = "a > 0")] a: i32, #[dd(references(Item.id))] b: i32"#,
         );
-        project.run("sync").ended(0);
-        begin(&mut project).await;
         project.run("sync --records").ended(0);
+        begin(&mut project).await;
         declare(&project, r#"#[dd(index(name = "by_a"))] a: i32, b: i32"#);
         project.run("sync").ended(0);
         declare(&project, "a: i32, b: i32");

@@ -71,7 +71,7 @@ async fn a_wrapper_gets_plain_arguments_and_only_safe_statements() {
         declare(&project, "#[dd(unique)] a: i32");
         wrapped(&project, "sync", ECHO).ended(0).prints("the server makes this change online");
         declare(&project, "a: i64");
-        wrapped(&project, "sync --alter-wrapper-min-size 1MB", ECHO).ended(0);
+        wrapped(&project, "sync --allow-drop --alter-wrapper-min-size 1MB", ECHO).ended(0);
         declare(&project, "a: i64, b: Option<i32>");
         wrapped(&project, "sync", ECHO).ended(0);
 

@@ -3,13 +3,13 @@
 # doesn't fit belongs in the full suite. Only `readme` may compile a project.
 
 # The longest steps come first.
-GATE=("${FIRST[@]}" readme mysql-orm mysql-sync http mysql-services random-sample postgres-sample stored repository)
+GATE=("${FIRST[@]}" readme mysql-orm mysql-sync http mysql-services random-sample postgres-sample repository)
 
 enter_gate() {
     # The step for PostgreSQL selects that itself.
     export DOUDOU_DATABASES=mysql
     # The other test programs are only linted.
-    built='conduit contract guide migrations orm projects runtime stored'
+    built='conduit contract guide migrations orm projects runtime'
 }
 
 # sample PROGRAM FILTER...: runs the matching tests, and fails if a filter matches none.

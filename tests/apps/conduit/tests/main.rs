@@ -21,7 +21,7 @@ fn the_tests_of_the_tutorial_pass_on_the_servers() {
 }
 
 #[tokio::test]
-async fn a_start_on_narrow_columns_names_the_setting_that_keeps_them() {
+async fn a_start_on_a_narrow_column_names_the_ways_to_keep_and_to_widen_it() {
     use doudou_rt::db::{Db, Options, SyncMode};
 
     for server in mysql_server::servers() {
@@ -36,6 +36,8 @@ async fn a_start_on_narrow_columns_names_the_setting_that_keeps_them() {
         database.run(narrow).await.unwrap();
         let error = start(SyncMode::Check).await.unwrap_err().to_string();
         assert!(error.contains("`comment.created_at`"), "{error}");
-        assert!(error.contains("`wide-columns = false`"), "{error}");
+        // The other columns are wide, so `wide-columns = false` is no cure.
+        assert!(error.contains("keep them with `#[dd(type"), "{error}");
+        assert!(error.contains("`wide-columns = true`"), "{error}");
     }
 }

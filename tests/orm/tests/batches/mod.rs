@@ -231,8 +231,9 @@ pub(crate) async fn check_crowd_after_a_stall(db: &Db, counter: &Counter, pool_s
     assert!(trips < READS / 2, "{trips}");
 }
 
+/// Batches grow only while reads are fast. On a busy machine, the crowd outlasts `DB_WAIT_MS`.
 #[tokio::test]
-async fn batching_begins_and_resumes_in_a_pool_that_stays_busy() {
+async fn timed_batching_begins_and_resumes_in_a_pool_that_stays_busy() {
     for server in servers() {
         let Teams { db, counter, .. } = &Teams::on(server).await;
         for _ in 0..2 {

@@ -77,10 +77,10 @@ async fn each_dropped_constraint_is_a_risk() {
     for mut project in Project::on(ALL_ENGINES).await {
         project.begin(RULES, "SELECT 1").await;
         declare(&project, PLAIN);
-        for arguments in ["plan", "plan --format sql", "plan --format json", "-q sync"] {
-            // Without records, no struct is known to have made the unique index.
-            let run = project.run(&format!("{arguments} --allow-drop"));
-            let run = run.ended(0).prints("drops a constraint");
+        // Without records, no struct is known to have made the unique index.
+        let sync = "-q sync --allow-drop";
+        for arguments in ["plan", "plan --format sql", "plan --format json", sync] {
+            let run = project.run(arguments).ended(0).prints("drops a constraint");
             run.prints("the index `").prints("the check ").prints("the foreign key `");
         }
     }

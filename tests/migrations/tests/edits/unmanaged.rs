@@ -125,8 +125,13 @@ async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
             &project,
             r#"#[dd(unique, check = "a > 0")] a: i32, #[dd(references(Item.id))] b: i32"#,
         );
-        project.run("sync --records").ended(0);
+        project.run("sync").ended(0);
+        // Without records, no struct is known to have made the unique index.
+        declare(&project, "a: i32, b: i32");
+        expect_refusal(&mut project, "sync", "a_").await;
+        project.run("sync --allow-drop").ended(0);
         begin(&mut project).await;
+        project.run("sync --records").ended(0);
         declare(&project, r#"#[dd(index(name = "by_a"))] a: i32, b: i32"#);
         project.run("sync").ended(0);
         declare(&project, "a: i32, b: i32");

@@ -7,7 +7,9 @@ shift
 [ $# -gt 0 ] || set -- desk forum invoices library shop
 bin=$(cd "${PROGRAMS:-$here/../../target/debug}" && pwd)
 sets=$here/sets/$release
-work=$(mktemp -d)
+# A plan for SQLite holds the path of its file.
+work=/tmp/doudou-set
+mkdir "$work"
 trap 'rm -rf "$work"' EXIT
 export GDD_ENV=prod GDD_LOG_LEVEL=warn
 

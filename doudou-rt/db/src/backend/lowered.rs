@@ -10,10 +10,12 @@ use crate::table::{Definition, Initial, Tables, Type};
 pub(super) const SYNTAX: sea_query::MysqlQueryBuilder = sea_query::MysqlQueryBuilder;
 
 impl Tables {
-    /// Returns the table definitions, for use with `doudou_ddl` as a library.
+    /// Returns the table definitions and the package's `external-tables`, for use with `doudou_ddl`
+    /// as a library.
     pub fn schema(self, prefix: &str) -> declared::Schema {
         let (tables, views) = self.declared(prefix);
-        declared::Schema { tables, views, ..declared::Schema::default() }
+        let external_tables = self.external_patterns.iter().map(ToString::to_string).collect();
+        declared::Schema { tables, views, external_tables, ..declared::Schema::default() }
     }
 }
 

@@ -26,6 +26,11 @@ async fn a_table_of_another_tool_is_converted_only_on_request() {
         start(&url, &[("DB_SYNC", "off")]).await.unwrap();
         assert_eq!(sqlite::definitions(&mut other, "").await.unwrap(), before);
 
+        // The library doesn't convert it either, if the package calls it external.
+        let schema = dao::TABLES.with_external(&["*"]).schema("");
+        sqlite::apply(&mut other, &schema, &Options::default(), &[], None).await.unwrap();
+        assert_eq!(sqlite::definitions(&mut other, "").await.unwrap(), before);
+
         // A table without a struct doesn't matter.
         other.execute("CREATE TABLE migrations (name text)").await.unwrap();
         let schema = dao::TABLES.schema("");

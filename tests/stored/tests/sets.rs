@@ -58,15 +58,6 @@ impl Set {
     pub(crate) fn file(&self, extension: &str) -> PathBuf {
         self.folder.join(format!("{}.{}.{extension}", self.program, self.database.name()))
     }
-
-    /// Whether the set has yet to be written with its release. The README lists these.
-    fn is_outstanding(&self) -> bool {
-        let is_written = matches!(
-            (self.program, self.release),
-            ("desk", _) | ("invoices", (0, 1, 1)) | ("shop", (0, 1, 7))
-        );
-        self.release < (0, 1, 12) && (self.database == Database::MySql || !is_written)
-    }
 }
 
 /// A new database with the contents of a set.
@@ -119,7 +110,6 @@ pub(crate) fn sets(program: &'static str, database: Database) -> Vec<Set> {
     }
     sets.sort_by_key(|set| set.release);
     assert_eq!(sets[0].release, *first);
-    sets.retain(|set| !set.is_outstanding());
     sets
 }
 
@@ -145,7 +135,7 @@ pub(crate) async fn check_each(
 }
 
 #[test]
-fn no_written_set_is_missing() {
+fn no_set_is_missing() {
     let mut missing = Vec::new();
     for (program, _) in FIRST_RELEASES {
         for database in [Database::Sqlite, Database::Postgres, Database::MariaDb, Database::MySql] {

@@ -7,6 +7,7 @@ mod jobs;
 mod outboxes;
 mod public;
 mod tables;
+mod widths;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

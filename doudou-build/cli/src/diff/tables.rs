@@ -10,6 +10,7 @@ use doudou_schema::declared::{Table, TableName};
 use doudou_schema::release::{Comparison, Difference, Finding, compare_with};
 
 use super::folders::Folders;
+use super::widths::state_old_types;
 use crate::outcome::{Result, failure};
 use crate::output;
 use crate::project::domains;
@@ -86,6 +87,13 @@ fn compare_tables(mut old: Domains, mut new: Domains, kind: Kind) -> Comparison 
     old.tables.retain(|table| !views.contains(&table.full_name()));
     new.tables.retain(|table| !views.contains(&table.full_name()));
 
+    // A database that rounds no decimal has no narrow types.
+    if kind.rounds_decimals() && state_old_types(&mut old.tables, &new.tables) {
+        output::warning(
+            "the old version has no `wide-columns` line, so only the database knows whether its \
+             times and decimals are narrow; `doudou ddl plan` shows whether they change",
+        );
+    }
     compare_with(kind, &old.tables, "the old version", &new.tables, new.numbered_enums)
 }
 

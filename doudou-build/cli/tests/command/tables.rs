@@ -70,6 +70,48 @@ fn diff_reports_the_additions_that_a_sync_refuses() {
 }
 
 #[test]
+fn diff_follows_the_width_of_columns_where_the_old_version_states_it() {
+    const UNKNOWN: &str = "only the database knows";
+    const WIDENED: &str = "breaking   book: change `sold_at` from timestamp to datetime(6)";
+    const NARROWED: &str = "breaking   book: change `sold_at` from datetime(6) to timestamp";
+    const STATED: &str = "#[dd(type = \"timestamp\")]";
+    let (narrow, wide) = ("wide-columns = false", "wide-columns = true");
+
+    let folder = Folder::project("wideshop");
+    let (manifest, book) = (folder.read("Cargo.toml"), folder.read("src/domain/book.rs"));
+    let declare = |line: &str, attribute: &str| {
+        folder.write("Cargo.toml", &format!("{manifest}\n[package.metadata.doudou]\n{line}\n"));
+        let fields = format!(
+            "pub price: u32,
+            #[serde(skip)] {attribute} pub sold_at: Option<chrono::DateTime<chrono::Utc>>,
+            #[serde(skip)] #[dd(default = \"CURRENT_TIMESTAMP\")] pub seen: chrono::NaiveDateTime,"
+        );
+        folder.write("src/domain/book.rs", &book.replace("pub price: u32,", &fields));
+    };
+    let commit = "git -c user.name=a -c user.email=a@example.com commit --allow-empty -qm a";
+    for (old_line, new_line, attribute, code, expected) in [
+        ("", "", "", 0, ""),
+        ("", "", STATED, 0, UNKNOWN),
+        ("", narrow, "", 0, UNKNOWN),
+        ("", wide, "", 0, UNKNOWN),
+        (narrow, narrow, STATED, 0, ""),
+        (wide, "", "", 0, ""),
+        (narrow, wide, "", 1, WIDENED),
+        (wide, narrow, "", 1, NARROWED),
+        (wide, wide, STATED, 1, NARROWED),
+    ] {
+        declare(old_line, "");
+        folder.run(0, &format!("git init -q && git add . && {commit}"));
+        declare(new_line, attribute);
+        let output = folder.run(code, "doudou diff");
+        let context = format!("{old_line} -> {new_line} {attribute}: {output}");
+        assert!(output.contains(expected), "{context}");
+        assert_eq!(output.contains(UNKNOWN), expected == UNKNOWN, "{context}");
+        assert_eq!(output.contains("book:"), code == 1, "{context}");
+    }
+}
+
+#[test]
 fn diff_reports_types_that_may_not_read_the_stored_values() {
     let folder = Folder::project("jsonshop");
     let book = "src/domain/book.rs";

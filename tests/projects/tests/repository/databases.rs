@@ -9,9 +9,19 @@ use super::source::{Sources, code, crates, paths};
 
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
 /// declares the folders and re-exports public paths. `library` and `emit` do the same for their
-/// functions, and `parse` checks by MySQL's rules. `new/server` and `production` choose a container.
+/// functions. `parse` and `diff/widths` use MySQL's types. `new/server` and `production` choose a
+/// container.
 const SELECTORS: [(&str, &[&str]); 8] = [
-    ("doudou", &["new/database/source", "new/server", "production/compose", "production/database"]),
+    (
+        "doudou",
+        &[
+            "diff/widths",
+            "new/database/source",
+            "new/server",
+            "production/compose",
+            "production/database",
+        ],
+    ),
     ("doudou-connect", &["", "flags", "target", "variables"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit"]),

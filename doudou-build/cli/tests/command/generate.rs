@@ -90,7 +90,7 @@ fn the_findings_of_a_build_are_reported() {
         "src/shop.rs",
         &format!("impl crate::svc::Shop for App {{ {swapped} {{ Ok(1) }} }}"),
     );
-    let output = folder.run(0, "doudou generate --check");
+    let output = folder.run(2, "doudou generate --check");
     assert!(output.contains("`:id`") && output.contains("swapped"), "{output}");
 }
 

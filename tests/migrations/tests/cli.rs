@@ -478,7 +478,9 @@ async fn no_table_is_dropped_without_the_prefix_that_the_service_uses() {
     project.write(DEPT);
     let variables = [("DATABASE_URL", &*project.database.url), ("DB_PREFIX", "shop_")];
     for arguments in ["sync --prune --allow-drop", "plan --prune", "sync --drop-table shop_old"] {
-        project.run_with(arguments, &variables).ended(2).prints("add `--pre`");
+        // With `--domain`, the prefix doesn't apply by itself.
+        let arguments = format!("--domain src/domain {arguments}");
+        project.run_with(&arguments, &variables).ended(2).prints("add `--pre`");
     }
     assert_eq!(project.database.column("SHOW TABLES").await, ["shop_old"]);
     project.run_with("--pre= sync --prune --allow-drop", &variables).ended(0);

@@ -26,9 +26,10 @@ async fn a_table_of_another_tool_is_converted_only_on_request() {
         start(&url, &[("DB_SYNC", "off")]).await.unwrap();
         assert_eq!(sqlite::definitions(&mut other, "").await.unwrap(), before);
 
-        // The library doesn't convert it either, if the package calls it external.
+        // The library neither converts nor creates a table that the package calls external.
         let schema = dao::TABLES.with_external(&["*"]).schema("");
-        sqlite::apply(&mut other, &schema, &Options::default(), &[], None).await.unwrap();
+        let applied = sqlite::apply(&mut other, &schema, &Options::default(), &[], None).await;
+        assert!(applied.unwrap_err().to_string().contains("another program owns the table"));
         assert_eq!(sqlite::definitions(&mut other, "").await.unwrap(), before);
 
         // A table without a struct doesn't matter.

@@ -34,7 +34,7 @@ pub trait Shop {
     async fn post_book(
         &self,
         number: u64,
-        price: Decimal,
+        #[query] price: Decimal,
         starts_at: DateTime<Utc>,
     ) -> Result<Booked>;
 

@@ -1,7 +1,7 @@
 """Applies the plans that the previous release saves for its cases of migrations.
 
 Today's program must apply each plan, and leave tables that the release's `check` accepts. A case is
-excused only if the release fares no better with its own plan.
+excused only if the release fares no better with its own plan, once the project has the edition.
 
 The cases have no manifest, so the release plans narrow columns, and today's program wide ones. Only
 a plan whose SQL depends on that may need the changelog's step, and its refusal must name the step.
@@ -24,6 +24,8 @@ from workspaces import extract
 
 CASES = "tests/migrations/cases"
 STEP = "wide-columns = false"
+# With these lines, the release has the refusals that are today's default.
+EDITION = f'edition = "2027"\n{STEP}'
 
 
 class Outcome(StrEnum):
@@ -100,6 +102,8 @@ class Project:
         statements = self.save(saver, "a.plan")
         if statements is None:
             return Outcome.NOT_SAVED
+        if applier == saver:
+            self.set_metadata(EDITION)
         outcome, sync = Outcome.APPLIED, ["sync", "--plan", "a.plan", *self.case.sync_flags]
         if not self.run(applier, *sync):
             refusal = self.output

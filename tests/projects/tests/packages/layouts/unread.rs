@@ -33,15 +33,22 @@ fn what_is_not_read_gets_a_warning_at_its_line() {
         ("pub struct Parcel {} as_text!(Parcel);", "doesn't derive serde's traits"),
         ("#[doc = text!()] SERDE pub struct Parcel {}", "can't read this documentation"),
         ("SERDE #[cfg_attr(odd, serde(default))] pub struct Parcel {}", "`cfg(odd)`"),
-        ("SERDE pub struct Parcel { #[cfg_attr(true, garde(email))] to: String }", "never checked"),
-        (
-            "SERDE pub struct Parcel { id: Id } SERDE pub struct Id(u8); impl Validate for Id { fn validate_into() {} }",
-            "never checked",
-        ),
     ] {
         let package = with_type("unread-warnings", code);
         let (_, warnings) = generate(&package, &package.builder());
         assert!(warnings.contains(message) && warnings.contains("svc.rs:2:"), "{code}: {warnings}");
+    }
+}
+
+#[test]
+fn a_conditional_or_handwritten_rule_that_never_runs_is_an_error_at_its_line() {
+    for code in [
+        "SERDE pub struct Parcel { #[cfg_attr(true, garde(email))] to: String }",
+        "SERDE pub struct Parcel { id: Id } SERDE pub struct Id(u8); impl Validate for Id { fn validate_into() {} }",
+    ] {
+        let package = with_type("unread-unchecked", code);
+        let error = package.builder().try_compile("svc.rs").unwrap_err().to_string();
+        assert!(error.contains("never checked") && error.contains("svc.rs:2:"), "{code}: {error}");
     }
 }
 

@@ -112,15 +112,21 @@ async fn a_forgotten_prefix_is_an_error() {
     const MISTAKE: &str = "a second set of tables";
     for mut project in Project::on(ALL_ENGINES).await {
         project.begin(PLAIN, "SELECT 1").await;
+        let (url, root) = (project.url.clone(), project.root().to_owned());
         let run = |arguments: &str| {
             let mut command = std::process::Command::new(crate::cli::executable());
-            command.args(arguments.split(' ')).args(["--url", &project.url]);
-            command.env("DB_PREFIX", "north_").current_dir(project.root());
+            command.args(arguments.split(' ')).args(["--url", &url]);
+            command.env("DB_PREFIX", "north_").current_dir(&root);
             Run::from(command.output().unwrap())
         };
         run("plan --out a.plan").ended(2).prints(MISTAKE);
         run("sync").ended(2).prints(MISTAKE);
         run("--pre= sync").ended(0).prints("1 to create");
+
+        // The table without the prefix may belong to another program.
+        project.sql("ALTER TABLE item DROP COLUMN b").await.unwrap();
+        run("sync").ended(2).prints("may belong to another program");
+        run("--pre= sync").ended(0).prints("1 to change");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds a plan that creates tables which exist under the prefix that the service uses.
+//! Finds a plan without the service's prefix that doubles its tables, or changes those of others.
 
 use std::collections::HashSet;
 
@@ -13,9 +13,14 @@ pub(super) async fn forgotten(Review { release, pass, .. }: Review<'_>) -> Findi
 
     for statement in &pass.plan.statements {
         let table = &statement.table;
-        if statement.effect() == Effect::Create
-            && kept.contains(&naming.parse(&format!("{prefix}{table}")))
-        {
+        if statement.effect() != Effect::Create {
+            let text = format!(
+                "DB_PREFIX is `{prefix}`, so `{table}` may belong to another program; add `--pre` for \
+                 the tables with that prefix, or `--pre=` to change this one"
+            );
+            return Ok(vec![Finding::of_table(table, text)]);
+        }
+        if kept.contains(&naming.parse(&format!("{prefix}{table}"))) {
             // All such tables have the same cause, so the first one is enough.
             let text = format!(
                 "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` \

@@ -98,7 +98,7 @@ pub(super) const CHECKS: &[Check] = &[
     },
     Check {
         name: FORGOTTEN_PREFIX,
-        finds: "A new table that exists already with `DB_PREFIX`.",
+        finds: "Without `--pre`: a new table that exists with `DB_PREFIX`, or any change to a table.",
         command: ERROR,
         service: OFF,
         test: Test::Database(Phase::Plan, |review| Box::pin(prefix::forgotten(review))),

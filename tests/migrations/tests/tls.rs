@@ -33,8 +33,13 @@ async fn a_given_ca_is_checked() {
     run(url, "--tls-ca Cargo.toml").ended(2).prints("holds no certificate");
     let plain = mariadb().database("plain").await;
     run(&plain.url, "--tls-ca ca").ended(2);
-    let shared = run(&format!("{}?sslca=ca&timezone=UTC&pool=5", plain.url), "").ended(0);
-    shared.prints("offers no TLS").prints("ignoring the parameter `pool`");
+    for query in ["sslca=ca", "ssl=true", "useSSL=true&requireSSL=true", "sslaccept=strict"] {
+        run(&format!("{}?{query}", plain.url), "").ended(2).prints("turn TLS on in the server");
+    }
+    run(&format!("{}?tsl=required", plain.url), "").ended(2).prints("seems to ask for TLS");
+    let shared = run(&format!("{}?useSSL=true&timezone=UTC&pool=5", plain.url), "").ended(0);
+    shared.prints("`pool`");
+    run(&format!("{url}?ssl=true"), "").ended(0);
 }
 
 #[tokio::test]

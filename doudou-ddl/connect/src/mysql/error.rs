@@ -78,6 +78,11 @@ pub fn describe(error: &sqlx::Error) -> String {
                  sha256_password"
             )
         }
+        error if error.to_string().contains(NO_TLS) => format!(
+            "{}: the settings require it; turn TLS on in the server, or remove the options of TLS \
+             and write `tls=disabled`",
+            network::describe(error)
+        ),
         error => network::describe(error),
     }
 }

@@ -1,7 +1,7 @@
 //! Reads a `jdbc:mysql://` URL as Connector/J does.
 //!
-//! A plain `mysql://` URL ignores the account and the TLS switches in these parameters. It was
-//! released that way, and obeying them could change a working program's account.
+//! A plain `mysql://` URL ignores the account in these parameters, because obeying them could
+//! change a working program's account.
 
 use super::ConnectOptions;
 use crate::Error;

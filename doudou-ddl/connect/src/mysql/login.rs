@@ -67,7 +67,7 @@ fn check(options: &ConnectOptions) -> Result<(), Error> {
     network::check_tls_files(tls_ca.as_deref(), tls_cert.as_deref(), tls_key.as_deref())
 }
 
-/// Logs in. `Preferred` falls back to plain text, but never after a failed verification.
+/// Logs in. `Preferred` falls back to plain text, unless a CA file asks for verification.
 async fn log_in(
     options: &ConnectOptions,
     warnings: &mut Vec<String>,
@@ -86,11 +86,11 @@ async fn log_in(
     };
     let error = match connect_with_keepalives(&driver).await {
         Ok(connection) => return Ok((connection, driver)),
-        Err(error) if options.tls == Tls::Preferred => error,
+        Err(error) if options.tls == Tls::Preferred && options.tls_ca.is_none() => error,
         Err(error) => return Err(error),
     };
 
-    let Some((mode, cause)) = fallback(&error, options) else { return Err(error) };
+    let Some((mode, cause)) = fallback(&error) else { return Err(error) };
     let driver = direct(options, mode);
     let connection = connect_with_keepalives(&driver).await?;
     warnings.push(format!(
@@ -117,18 +117,11 @@ fn warn_of_weak_settings(options: &ConnectOptions, warnings: &mut Vec<String>) {
 
 /// Returns the mode for a second attempt after `Preferred` has failed with `error`, and the cause
 /// for the warning. Returns `None` if the error must stand.
-fn fallback(error: &sqlx::Error, options: &ConnectOptions) -> Option<(MySqlSslMode, String)> {
-    let has_ca = options.tls_ca.is_some();
+fn fallback(error: &sqlx::Error) -> Option<(MySqlSslMode, String)> {
     if error.to_string().contains(error::NO_TLS) {
-        if has_ca {
-            let cause = "the server offers no TLS, so the CA file is not used";
-            return Some((MySqlSslMode::Disabled, cause.to_owned()));
-        }
         return Some((MySqlSslMode::Preferred, "the server offers no TLS".to_owned()));
     }
-
-    // With a CA file, a failed handshake may be a failed verification.
-    if !has_ca && network::is_failed_handshake(error) {
+    if network::is_failed_handshake(error) {
         return Some((MySqlSslMode::Disabled, cause_of(error)));
     }
     None

@@ -12,6 +12,7 @@ mod pooling;
 mod product;
 mod relay;
 pub mod session;
+mod tls;
 mod variables;
 pub mod zone;
 

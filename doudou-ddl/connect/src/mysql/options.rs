@@ -2,6 +2,7 @@
 
 use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
+use super::tls::Demands;
 use crate::declaration::is_local;
 use crate::network::{ESCAPING, decode, invalid};
 use crate::{Declaration, Error, Zone};
@@ -28,7 +29,7 @@ pub struct ConnectOptions {
     pub charset: Option<String>,
     /// Whether the connection is encrypted.
     pub tls: Tls,
-    /// A PEM file of CAs to trust instead of the system's. If set, every TLS connection
+    /// A PEM file of CAs to trust instead of the system's. If set, the connection needs TLS and
     /// verifies the server certificate, also in the modes `Preferred` and `Required`.
     pub tls_ca: Option<PathBuf>,
     /// A PEM file with the client certificate. Requires `tls_key`.
@@ -48,8 +49,8 @@ pub struct ConnectOptions {
     pub declaration: Declaration,
 }
 
-/// Whether a connection is encrypted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+/// Whether a connection is encrypted. The modes are ordered from the weakest to the strictest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Tls {
     /// Never uses TLS.
     Disabled,
@@ -140,7 +141,8 @@ impl FromStr for ConnectOptions {
     ///
     /// The parameters are `socket`, `charset`, `tls`, `tls-ca`, `tls-cert`, `tls-key` (or sqlx's
     /// `ssl-mode`, `sslca`, …), `connect-timeout`, `lock-wait-timeout` (seconds), `time_zone`
-    /// and `loc` (or JDBC's names). As in sqlx, other parameters are ignored.
+    /// and `loc` (or JDBC's names). The ways in which other drivers require TLS are obeyed, such as
+    /// `ssl=true`. Other parameters are ignored, unless they resemble an option of TLS.
     fn from_str(url: &str) -> Result<Self, Error> {
         Self::parse_url(url).map(|(options, _)| options)
     }
@@ -257,6 +259,7 @@ impl ConnectOptions {
     fn set_parameters(&mut self, query: &str) -> Result<Vec<String>, Error> {
         let mut ignored = Vec::new();
         let mut follows_password = false;
+        let mut demands = Demands::default();
         let mut forces_session_zone = false;
         for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
             let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
@@ -265,13 +268,22 @@ impl ConnectOptions {
                 continue;
             }
 
-            let has_effect = self.set_parameter(name, &decode(value, name)?)?;
             // The names after `password` may be the rest of a password with an `&`.
+            let shown = if follows_password {
+                "a parameter after `password`".to_owned()
+            } else {
+                format!("`{name}`")
+            };
+            let value = decode(value, name)?;
+            let has_effect =
+                self.set_parameter(name, &value)? || demands.read(name, &value, &shown)?;
             if !has_effect && !follows_password {
                 ignored.push(name.to_owned());
             }
             follows_password |= name.eq_ignore_ascii_case("password");
         }
+
+        self.tls = demands.applied_to(self.tls);
 
         // These two depend on `loc`, which may stand anywhere among the parameters.
         if self.client_zone.is_some() {
@@ -321,7 +333,7 @@ impl ConnectOptions {
             "tls" if value == "skip-verify" => self.tls = Tls::Required,
             "tls" if value == "false" => self.tls = Tls::Disabled,
             "tls" | "tls-mode" | "ssl-mode" | "sslmode" => self.tls = value.parse()?,
-            "tls-ca" | "ssl-ca" | "sslca" => self.tls_ca = path(),
+            "tls-ca" | "ssl-ca" | "sslca" | "sslrootcert" => self.tls_ca = path(),
             "tls-cert" | "ssl-cert" | "sslcert" => self.tls_cert = path(),
             "tls-key" | "ssl-key" | "sslkey" => self.tls_key = path(),
             "connect-timeout" => self.connect_timeout = parse_seconds(name, value)?,

@@ -210,8 +210,9 @@ fn a_narrow_decimal_is_a_warning_if_any_enabled_database_rounds_it() {
 fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
     let known = "#[derive(Table)] pub struct Org { #[dd(pk, tenant)] pub id: u8 }
         #[derive(Table)] pub struct A { #[dd(tenant)] pub owner: u8 } #[derive(Table)]";
-    for (other, warns) in [
+    for (other, is_refused) in [
         ("pub struct B { pub owner: u8 }", true),
+        ("pub struct B { #[dd(references(Org.id))] pub parent: u8 }", true),
         ("#[dd(view)] pub struct B { pub org_id: Option<u8> }", true),
         ("#[dd(shared)] pub struct B { #[dd(references(Org.id))] pub owner: u8 }", false),
         ("pub struct B { #[dd(references(Org.id, across_tenants))] pub owner: u8 }", false),
@@ -220,8 +221,12 @@ fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
         ("pub struct B { pub id: u8 }", false),
     ] {
         let output = generate("shared", Some(&format!("{known} {other}")));
-        assert!(!output.contains("compile_error!"), "{output}");
-        assert_eq!(output.contains("every tenant sees all rows of `B`"), warns, "{other}");
+        assert_eq!(output.contains("compile_error!"), is_refused, "{output}");
+        assert_eq!(
+            output.contains("every tenant would see all rows of `B`"),
+            is_refused,
+            "{other}"
+        );
     }
 }
 

@@ -131,7 +131,7 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     let known = tenant_columns(drafts.iter().map(|draft| &draft.table));
     for draft in drafts {
         check_references(draft, &tenants, problems);
-        // If a table that isn't shared refers to tenants' rows, `check_references` has warned of
+        // If a table that isn't shared refers to tenants' rows, `check_references` has reported
         // its missing tenant.
         if inner_keys(draft, &tenants).next().is_none() || draft.is_shared {
             check_sharing(draft, &known, problems);
@@ -148,21 +148,9 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     }
 }
 
-/// Returns the tenant columns by their names in lower case.
-///
-/// In the table that lists the tenants, the tenant is the primary key. Its name, such as `id`, has
-/// another meaning in other tables, so it is listed as they would refer to it: `company_id`.
+/// Returns the tenant columns by the names that they have in other tables.
 pub fn tenant_columns<'a>(tables: impl Iterator<Item = &'a Table>) -> BTreeMap<String, &'a Column> {
-    let mut known = BTreeMap::new();
-    for table in tables {
-        let Some(column) = table.tenant() else { continue };
-        let mut name = column.name.to_lowercase();
-        if table.key_columns().eq([&*column.name]) && !name.ends_with("_id") {
-            name = format!("{}_{name}", table.name.to_lowercase());
-        }
-        known.insert(name, column);
-    }
-    known
+    tables.filter_map(|table| table.tenant_name_elsewhere().zip(table.tenant())).collect()
 }
 
 /// Reports a view, or a struct with a tenant column, that states neither `tenant` nor `shared`, or both.
@@ -184,16 +172,17 @@ fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mu
     });
     if let Some((column, spans)) = unmarked_tenant {
         let message = format!(
-            "every tenant sees all rows of `{ident}`, although it has the tenant column `{}`",
+            "every tenant would see all rows of `{ident}`, although it has the tenant column `{}`",
             column.name
         );
         let help = "mark the field with `#[dd(tenant)]`, or the struct with `#[dd(shared)]`";
-        problems.push(Problem::warning(spans.whole, message).help(help));
+        problems.push(Problem::error(spans.whole, message).help(help));
     } else if table.is_view {
-        let message =
-            format!("every tenant sees all rows of `{ident}`, whose view may read tenant tables");
+        let message = format!(
+            "every tenant would see all rows of `{ident}`, whose view may read tenant tables"
+        );
         let help = "add a field with `#[dd(tenant)]`, or mark the struct with `#[dd(shared)]`";
-        problems.push(Problem::warning(spans.table.of("view"), message).help(help));
+        problems.push(Problem::error(spans.table.of("view"), message).help(help));
     }
 }
 
@@ -211,7 +200,7 @@ fn mismatches_tenants(key: &ForeignKey, own: &str, theirs: &str) -> bool {
 }
 
 /// Marks the column of a described table or view that is the tenant in other tables. A column that
-/// can't be a tenant as it is stays unmarked, and gets the build's warning.
+/// can't be a tenant as it is stays unmarked, and gets the build's error.
 pub fn mark(table: &mut Table, known: &BTreeMap<String, &Column>, declared: &[Table]) {
     for column in &mut table.columns {
         let Some(model) = known.get(&column.name.to_lowercase()) else { continue };
@@ -276,12 +265,12 @@ fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem
                 return;
             }
             let message = format!(
-                "every tenant sees all rows of `{}`, although they refer to the rows of one",
+                "every tenant would see all rows of `{}`, although they refer to the rows of one",
                 draft.ident
             );
-            let help = "give it a `#[dd(tenant)]` field, or add `across_tenants` to the reference";
-            problems.push(Problem::warning(spans.whole, message).help(help));
-            continue;
+            let help = "give it a `#[dd(tenant)]` field, or mark the struct with `#[dd(shared)]`";
+            problems.push(Problem::error(spans.whole, message).help(help));
+            return;
         };
         if mismatches_tenants(key, &own.name, &tenants[&key.parent].tenant) {
             let help = "if that is meant, add `across_tenants` to the reference";

@@ -126,6 +126,20 @@ impl Table {
         self.columns.iter().find(|column| column.is_tenant)
     }
 
+    /// Returns the name that the tenant column has in other tables, in lower case.
+    ///
+    /// In the table that lists the tenants, the tenant is the primary key. Its name, such as `id`,
+    /// has another meaning elsewhere, so the result is that of a reference to it: `company_id`.
+    #[must_use]
+    pub fn tenant_name_elsewhere(&self) -> Option<String> {
+        let column = self.tenant()?;
+        let name = column.name.to_lowercase();
+        if self.key_columns().eq([&*column.name]) && !name.ends_with("_id") {
+            return Some(format!("{}_{name}", self.name.to_lowercase()));
+        }
+        Some(name)
+    }
+
     /// Whether the foreign key `wider` is `key` with the tenant in front.
     #[must_use]
     pub fn is_key_with_tenant(&self, wider: &ForeignKey, key: &ForeignKey) -> bool {

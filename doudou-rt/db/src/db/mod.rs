@@ -45,6 +45,7 @@ mod unintended;
 mod update;
 mod upsert;
 mod upsert_many;
+mod views;
 mod widths;
 
 pub use handle::Db;

@@ -1,6 +1,5 @@
 //! Raw SQL.
 
-use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::checkout::Checkout;
@@ -178,23 +177,6 @@ impl Session<'_> {
         self.checkout.connection()?.run_script(script).await?.rows.first()
     }
 
-    /// Warns of the views through which raw SQL reaches the rows of all tenants.
-    pub(super) async fn report_views(&mut self) -> Result<()> {
-        let known = &self.shared.tenant_tables;
-        known.reports.has_new_name.store(false, Ordering::Relaxed);
-        let text = self.builder.views().to_owned();
-        let script = Script::new(text, Vec::new(), true);
-        let outcome = self.checkout.connection()?.run_script(script).await;
-        match outcome.and_then(|outcome| outcome.rows.all::<(String, String)>()) {
-            Ok(views) => known.reports.warn_of_views(&self.builder, &views, &known.all()),
-            Err(error @ Error::Connection(_)) => return Err(error),
-            Err(error) => {
-                doudou_text::log!(WARN, "cannot look for views of tenant tables: {error}");
-            }
-        }
-        Ok(())
-    }
-
     pub(super) async fn run_script(
         &mut self,
         sql: &str,
@@ -203,19 +185,15 @@ impl Session<'_> {
     ) -> Result<Outcome> {
         let is_pinned = matches!(self.checkout, Checkout::Nested(_));
         let known = &self.shared.tenant_tables;
-        known.warn_if_unknown(&self.builder, sql);
-        let text = self.builder.bind_tenant(sql, &mut arguments, &known.all(), None)?.into_owned();
-
-        // In a transaction, the query for views could take the snapshot too early.
-        if known.reports.has_new_name.load(Ordering::Relaxed)
-            && !is_pinned
-            && self.checkout.connection()?.depth == 0
-        {
-            Box::pin(self.report_views()).await?;
-        }
-
         let view = self.builder.view.as_deref();
         let is_own = view.is_some_and(|view| matches!(view.usage, Use::OwnTables));
+        if !is_own {
+            known.check_known(&self.builder, sql)?;
+        }
+        let text = self.builder.bind_tenant(sql, &mut arguments, &known.all(), None)?.into_owned();
+
+        let has_new_name =
+            !is_own && self.may_leak_through_views() && Box::pin(self.check_views(sql)).await?;
         let settings = self.settings(true)?;
         let script = Script { text, arguments, fetch, is_pinned, is_own, settings };
 
@@ -223,6 +201,10 @@ impl Session<'_> {
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
         let result = self.checkout.connection()?.run_script(script).await;
         self.record("", sql, start, result.is_ok());
+        // The name may be that of a view that is created later.
+        if has_new_name && result.is_err() {
+            known.views.clear();
+        }
         result
     }
 }

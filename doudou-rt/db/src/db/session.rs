@@ -9,7 +9,7 @@ use super::any_row::{AnyRow, RowType};
 use super::checkout::Checkout;
 use super::handle::Shared;
 use super::operation::Operation;
-use crate::driver::Outcome;
+use crate::driver::{Outcome, Script, Search};
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
 use crate::sql::tree::{Rows, Select};
@@ -43,6 +43,9 @@ impl Session<'_> {
             }
             self.shared.tenant_tables.note_use(statement.shape);
         }
+        if self.builder.has_raw_query.load(Ordering::Relaxed) && self.may_leak_through_views() {
+            Box::pin(self.check_views(statement.text.as_str())).await?;
+        }
         statement.has_raw_arguments = self.builder.has_raw_arguments.load(Ordering::Relaxed);
 
         let table = statement.shape.name();
@@ -54,6 +57,19 @@ impl Session<'_> {
         let result = self.checkout.connection()?.run(statement, fetch).await;
         self.record(table, text.as_str(), start, result.is_ok());
         result
+    }
+
+    /// Runs a query of the catalogue that the caller hasn't asked for.
+    pub(super) async fn search_catalogue(&mut self, search: Search) -> Result<Fetched> {
+        // The query would take the snapshot of the caller's transaction, or replace the last result
+        // of its connection. That is accepted only if the spare connection fails.
+        let is_callers = self.depth > 0 || matches!(self.checkout, Checkout::Nested(_));
+        if is_callers && let Some(rows) = self.shared.pool.search_aside(search.clone()).await {
+            return Ok(rows);
+        }
+
+        let (text, arguments) = search;
+        Ok(self.checkout.connection()?.run_script(Script::new(text, arguments, true)).await?.rows)
     }
 
     pub(super) fn record(&self, table: &'static str, sql: &str, start: Instant, is_ok: bool) {

@@ -3,7 +3,6 @@
 use super::handle::Db;
 use super::operation::Operation;
 use super::session::Session;
-use crate::driver::{Script, Search};
 use crate::error::{Error, Result};
 use crate::sql::NarrowColumns;
 use crate::table::Tables;
@@ -38,7 +37,9 @@ impl Session<'_> {
             let names = match self.builder.narrow_columns(shape) {
                 None => Vec::new(),
                 Some(NarrowColumns::Known(names)) => names,
-                Some(NarrowColumns::Query(text, values)) => self.find_names((text, values)).await?,
+                Some(NarrowColumns::Query(text, values)) => {
+                    self.search_catalogue((text, values)).await?.all()?
+                }
             };
             if !names.is_empty() {
                 return Err(refusal(&self.builder.table(shape), &names));
@@ -46,20 +47,6 @@ impl Session<'_> {
             self.builder.accept_widths(shape);
         }
         Ok(())
-    }
-
-    /// Returns the names that a query of the catalogue finds.
-    async fn find_names(&mut self, search: Search) -> Result<Vec<String>> {
-        // The query would take the snapshot of the caller's transaction. That is accepted only if
-        // the spare connection fails.
-        if self.depth > 0
-            && let Some(rows) = self.shared.pool.search_aside(search.clone()).await
-        {
-            return rows.all();
-        }
-
-        let (text, arguments) = search;
-        self.checkout.connection()?.run_script(Script::new(text, arguments, true)).await?.rows.all()
     }
 }
 

@@ -378,6 +378,9 @@ pub(crate) trait Dialect: Send + Sync {
     /// That SQL is empty if the account may not see it.
     fn views(&self) -> &'static str;
 
+    /// Returns a query for the names of the columns of the view whose name is its argument.
+    fn view_columns(&self) -> &'static str;
+
     /// Returns a subquery with one row and no columns, if the database has one.
     fn empty_row(&self) -> Option<&'static str> {
         None

@@ -15,6 +15,7 @@ use super::builder::Builder;
 use super::condition::both;
 use super::confine::landmarks::Landmarks;
 use super::confine::reports::Reports;
+use super::confine::views::Findings;
 use super::confine::{Context, confine};
 use super::scope::Scope;
 use super::tokens::{self, Kind, Token, is_at};
@@ -69,23 +70,27 @@ pub(crate) struct TenantTables {
     first_domain: AtomicUsize,
     shapes: RwLock<Vec<&'static Shape>>,
     pub(crate) reports: Reports,
+    pub(crate) views: Findings,
 }
 
 impl TenantTables {
-    /// Warns of a tenant's raw SQL that can't be limited, because no table is known yet.
-    pub(crate) fn warn_if_unknown(&self, builder: &Builder, sql: &str) {
-        let has_table =
-            || !Landmarks(&tokens::split(sql, builder.dialect.syntax())).tables().is_empty();
-        if matches!(builder.reach(), Reach::One(..))
-            && !self.has_learned.load(Ordering::Relaxed)
-            && has_table()
-        {
-            self.reports.warn(
-                sql,
-                "isn't limited to its tenant, because the tables are unknown; call \
-                 `db.sync(dao::TABLES)` at startup, which changes nothing with DB_SYNC=off",
-            );
+    /// Refuses a tenant's raw SQL without `{tenant}` while no table is known, because any of its tables
+    /// may have tenants. With the placeholder, it only warns.
+    pub(crate) fn check_known(&self, builder: &Builder, sql: &str) -> Result<()> {
+        if !matches!(builder.reach(), Reach::One(..)) || self.has_learned.load(Ordering::Relaxed) {
+            return Ok(());
         }
+        let tokens = tokens::split(sql, builder.dialect.syntax());
+        if Landmarks(&tokens).tables().is_empty() {
+            return Ok(());
+        }
+        let problem = "can't be limited to its tenant, because the tables are unknown; call \
+            `db.sync(dao::TABLES)` at startup, which changes nothing with DB_SYNC=off";
+        if !tokens.iter().any(|token| is_placeholder(sql, token)) {
+            return Err(Error::Unsupported(format!("`{sql:.200}` {problem}")));
+        }
+        self.reports.warn(sql, problem);
+        Ok(())
     }
 
     #[inline]
@@ -123,6 +128,7 @@ impl TenantTables {
             if shape.tenant().is_some() && !self.has(shape) {
                 self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
                 self.has_any.store(true, Ordering::Relaxed);
+                self.views.clear();
             }
         }
     }
@@ -235,12 +241,6 @@ impl Builder {
 
         let tables: Vec<_> = tables.iter().copied().filter(has_tenants).collect();
         let tokens = tokens::split(sql, self.dialect.syntax());
-        if !tables.is_empty()
-            && let Some(known) = &self.tenant_tables
-        {
-            known.reports.note_names(self, &tokens, &tables);
-        }
-
         let has_placeholder = tokens.iter().any(|token| is_placeholder(sql, token));
         self.check_named_tables(sql, &tokens, &tables, has_placeholder)?;
         if !has_placeholder {

@@ -2,6 +2,7 @@
 
 mod neighbour;
 mod service;
+mod views;
 mod walls;
 
 use std::time::Duration;

@@ -419,6 +419,11 @@ impl Dialect for MySqlDialect {
          WHERE table_schema = DATABASE()"
     }
 
+    fn view_columns(&self) -> &'static str {
+        "SELECT column_name FROM information_schema.columns \
+         WHERE table_schema = DATABASE() AND table_name = ?"
+    }
+
     fn row_order(&self, table: &declared::Table) -> String {
         // A sort of the values would ignore their letter case and their ends.
         let digests =

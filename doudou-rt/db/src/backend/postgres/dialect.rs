@@ -386,6 +386,11 @@ impl Dialect for PostgresDialect {
          WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384 AND has_any_column_privilege(v.oid, 'SELECT')"
     }
 
+    fn view_columns(&self) -> &'static str {
+        "SELECT attname::text FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class v ON v.oid = attrelid \
+         WHERE v.relkind IN ('v', 'm') AND v.relname::text = ?"
+    }
+
     fn row_order(&self, _: &declared::Table) -> String {
         "tableoid, ctid".to_owned()
     }

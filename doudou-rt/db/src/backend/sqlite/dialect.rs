@@ -369,6 +369,10 @@ impl Dialect for SqliteDialect {
         "SELECT name, sql FROM sqlite_schema WHERE type = 'view'"
     }
 
+    fn view_columns(&self) -> &'static str {
+        "SELECT name FROM pragma_table_info(?)"
+    }
+
     fn row_order(&self, _: &declared::Table) -> String {
         "_rowid_".to_owned()
     }

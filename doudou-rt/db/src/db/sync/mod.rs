@@ -30,7 +30,6 @@ use self::readable::{OnUnreadable, TableColumns};
 use self::steps::Step;
 use super::handle::Db;
 use crate::backend;
-use crate::db::operation::Operation;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode, Target};
@@ -225,7 +224,7 @@ impl Db {
             Box::pin(self.check_widths(sync.tables)).await?;
         }
 
-        // There is nothing to compare or to record. Placement, policies and views are still checked.
+        // There is nothing to compare or to record. Placement and policies are still checked.
         if sync.release.settings().mode == Mode::Off && !sync.release.is_recorded() {
             if options.tenant_role.is_some() || self.is_distributed() {
                 let mut connection = self.admin().await?;
@@ -233,7 +232,6 @@ impl Db {
                 Box::pin(self.limit_role(&mut connection, &sync)).await?;
                 connection.close().await.map_err(failed)?;
             }
-            Box::pin(self.report_views()).await?;
             return Ok(sync);
         }
 
@@ -254,16 +252,7 @@ impl Db {
 
         let sync = result.map_err(failed)??;
         Box::pin(self.check_widths(sync.tables)).await?;
-        Box::pin(self.report_views()).await?;
         Ok(sync)
-    }
-
-    /// Warns of the views that may show the rows of other tenants.
-    async fn report_views(&self) -> Result<()> {
-        if !self.has_tenants() {
-            return Ok(());
-        }
-        self.internal().session(Operation::Sync).await?.report_views().await
     }
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.

@@ -20,6 +20,7 @@ pub(super) mod landmarks;
 mod lists;
 mod names;
 pub(super) mod reports;
+pub(super) mod views;
 
 use std::collections::BTreeMap;
 

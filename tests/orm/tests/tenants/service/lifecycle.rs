@@ -11,6 +11,7 @@ use doudou_orm_tests::{after, old_dao};
 use doudou_rt::db::__private::surveys;
 use doudou_rt::db::{Db, Error, Tables};
 use doudou_rt::jobs::Job;
+use doudou_test_support::fails;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
@@ -18,7 +19,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWrite};
 
 use super::{ada, all_urls, client, connect, sessions};
 use crate::search::{on_all, titled};
-use crate::warnings::logged;
 
 const MARKER: &str = "zebra";
 
@@ -326,7 +326,7 @@ async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
         let sql = "SELECT page FROM app_hit WHERE org IN ({tenant}, ?)";
         let result = pool.tenant(gone).execute(sql, (0_i64,)).await;
         assert!(matches!(result, Err(Error::Unsupported(_))), "{result:?}");
-        Box::pin(unlimited_sql_is_reported(&pool, gone)).await;
+        Box::pin(unlimited_sql_is_refused(&pool, gone)).await;
         pool.delete_tenant(TABLES, gone).await.unwrap();
         let db = pool.all_tenants();
         assert_eq!(db.list(hit::all().select(hit::ORG)).await.unwrap(), [kept]);
@@ -342,7 +342,7 @@ async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
     }
 }
 
-async fn unlimited_sql_is_reported(pool: &Db, id: uuid::Uuid) {
+async fn unlimited_sql_is_refused(pool: &Db, id: uuid::Uuid) {
     let create =
         async |view: &str| pool.all_tenants().execute(&format!("CREATE {view}"), ()).await.unwrap();
     create("VIEW pages AS SELECT page FROM app_hit").await;
@@ -351,16 +351,16 @@ async fn unlimited_sql_is_reported(pool: &Db, id: uuid::Uuid) {
     let mut options = pool.options().clone();
     options.sync = doudou_rt::db::SyncMode::Off;
     let db = Db::connect_with(options).await.unwrap().tenant(id);
-    assert!(
-        logged(db.execute("SELECT page FROM app_hit", ())).await.contains("tables are unknown")
-    );
-    let log = logged(db.sync(doudou_orm_tests::uuids_dao::TABLES)).await;
-    let named = ["pages", "nested", "harmless"].map(|view| log.contains(&format!("view `{view}`")));
-    assert_eq!(named, [true, true, false], "{db:?}: {log}");
+    fails!(db.execute("SELECT page FROM app_hit", ()), Error::Unsupported(_), "tables are unknown");
+    db.execute("SELECT page FROM app_hit WHERE org = {tenant}", ()).await.unwrap();
+    db.sync(doudou_orm_tests::uuids_dao::TABLES).await.unwrap();
+    db.execute("SELECT * FROM harmless", ()).await.unwrap();
     let kind = if db.backend() == doudou_rt::db::Backend::Postgres { "MATERIALIZED" } else { "" };
     create(&format!("{kind} VIEW late AS SELECT org FROM app_hit")).await;
-    let log = logged(db.execute("SELECT * FROM late", ())).await;
-    assert!(log.contains("view `late`") && !log.contains("view `pages`"), "{db:?}: {log}");
+    for view in ["pages", "nested", "late"] {
+        let sql = format!("SELECT * FROM {view}");
+        fails!(db.execute(&sql, ()), Error::Unsupported(_), "reads `app_hit`");
+    }
 }
 
 /// Keeps the size of each write. An export writes each batch at once.

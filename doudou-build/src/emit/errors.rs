@@ -19,6 +19,37 @@ pub(super) fn emit(service: &Service, errors: &[&ErrorDef], has_server: bool, co
     }
 }
 
+/// Lists the enums that the service's `Authenticate` may return.
+fn of_authenticator(service: &Service) -> impl Iterator<Item = &ErrorDef> {
+    let is_secured = service.is_secured();
+    service.errors.iter().chain(&service.auth_errors).filter(move |_| is_secured)
+}
+
+/// Returns the call that gives a secured route the function of [`push_variant_search`].
+pub(super) fn with_variants(service: &Service) -> &'static str {
+    let has_enums = !service.errors.is_empty() || !service.auth_errors.is_empty();
+    if has_enums { ".with_variants(variant_problem)" } else { "" }
+}
+
+/// Emits the function that finds a variant in the error of an `Authenticate`.
+pub(super) fn push_variant_search(service: &Service, code: &mut Code) {
+    let mut enums = of_authenticator(service).map(|error| {
+        format!("::doudou_rt::codec::ErrorEnum::<{}>::NEW.problem(error)", error.rust)
+    });
+    let Some(first) = enums.next() else { return };
+    code.push(
+        "\n/// Returns the response for a variant that an `Authenticate` has returned with `?`.
+        fn variant_problem(error: &::doudou_rt::Error) -> ::core::option::Option<::doudou_rt::Problem> {",
+    );
+    code.push(&first);
+    code.indent();
+    for other in enums {
+        lines!(code, ".or_else(|| {other})");
+    }
+    code.dedent();
+    code.push("}");
+}
+
 fn push_to_problem(error: &ErrorDef, has_server: bool, code: &mut Code) {
     code.push("fn to_problem(&self) -> ::doudou_rt::Problem {\nmatch self {");
     for variant in &error.variants {

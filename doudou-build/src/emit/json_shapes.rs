@@ -44,7 +44,8 @@ fn costly_types(service: &Service) -> Vec<&Type> {
     let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
     let outputs = outputs.chain(&service.error_format);
 
-    let variants = service.errors.iter().flat_map(|error| &error.variants);
+    let variants =
+        service.errors.iter().chain(&service.auth_errors).flat_map(|error| &error.variants);
     let replies = outputs.clone().filter_map(|output| service.reply_of(output));
     let members = variants
         .flat_map(ErrorVariant::all_fields)

@@ -7,6 +7,7 @@
 //! - `decode`: the functions that decode the arguments.
 
 use super::code::{Code, lines};
+use super::errors;
 use super::scheme::scheme;
 use super::server_dispatch::{self, Dispatch};
 use super::server_type::Server;
@@ -28,6 +29,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
 
     push_version_check(code);
     push_routes(service, code);
+    errors::push_variant_search(service, code);
     dispatch.push_operations(code);
     server.push_type(products, code);
     server.push_service_impls(products, &server_dispatch::group_selection(service), code);
@@ -59,7 +61,7 @@ fn push_routes(service: &Service, code: &mut Code) {
     code.push("\n/// The routes of the service, in the order of the trait.");
     code.push("pub const ROUTES: &[::doudou_rt::Route] = &[");
     for method in &service.methods {
-        lines!(code, "{},", route(method));
+        lines!(code, "{},", route(service, method));
     }
     code.push(
         "];
@@ -70,7 +72,7 @@ fn push_routes(service: &Service, code: &mut Code) {
 }
 
 /// Returns the expression for a method's entry in `ROUTES`.
-fn route(method: &Method) -> String {
+fn route(service: &Service, method: &Method) -> String {
     let name = &method.name;
     let verb = method.verb.as_str();
     let path = method.path.to_string();
@@ -79,6 +81,7 @@ fn route(method: &Method) -> String {
     if !method.security.is_empty() {
         let schemes: Vec<String> = method.security.iter().map(scheme).collect();
         route.push_str(&format!(".secured(&[{}], &{:?})", schemes.join(", "), method.roles));
+        route.push_str(errors::with_variants(service));
     }
     if !method.scopes.is_empty() {
         route.push_str(&format!(".scoped(&{:?})", method.scopes));
@@ -98,11 +101,14 @@ fn route(method: &Method) -> String {
 }
 
 /// Lists the keys and values of a route's annotations: the user's own, then those by which the
-/// runtime learns of `#[callers]` and `#[limit]`.
+/// runtime learns of `#[callers]`, `#[undecided_access]` and `#[limit]`.
 fn annotations(method: &Method) -> Vec<(String, String)> {
     let mut annotations = method.annotations.clone();
     for caller in &method.callers {
         annotations.push(("#[callers]".to_owned(), caller.clone()));
+    }
+    if method.is_undecided {
+        annotations.push(("#[undecided_access]".to_owned(), String::new()));
     }
 
     let highest_limit = method.params.iter().filter_map(|param| param.limit).max();

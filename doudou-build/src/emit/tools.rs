@@ -38,6 +38,7 @@ pub(super) fn service_function(service: &Service) -> String {
     }
 
     let schemes: BTreeSet<_> = service.tools().flat_map(|(.., method)| &method.security).collect();
+    let variants = if schemes.is_empty() { "" } else { super::errors::with_variants(service) };
     let guard = if schemes.is_empty() {
         "None".to_owned()
     } else {
@@ -47,7 +48,7 @@ pub(super) fn service_function(service: &Service) -> String {
         "\n\n::doudou_rt::with_mcp! {{
             fn tools(&self) -> ::core::option::Option<{MODULE}::Tools> {{
                 const ROUTE: &::doudou_rt::Route = \
-                    &::doudou_rt::Route::mcp().secured(&[{schemes}], &[]);
+                    &::doudou_rt::Route::mcp().secured(&[{schemes}], &[]){variants};
                 const TOOLS: &[{MODULE}::Tool] = &[\n{tools}];
                 Some({MODULE}::Tools {{
                     service: {name:?},

@@ -297,8 +297,13 @@ impl Run<'_> {
     ) -> Code {
         let Self { products, paths, .. } = *self;
         let mock_document = emit::mock_document(service, products);
-        let errors: Vec<_> =
-            service.errors.iter().filter(|error| self.claim_error(error, modules)).collect();
+        let auth_errors = if products.server { &service.auth_errors[..] } else { &[] };
+        let errors: Vec<_> = service
+            .errors
+            .iter()
+            .chain(auth_errors)
+            .filter(|error| self.claim_error(error, modules))
+            .collect();
         let linked = if products.client {
             with_qualified_links(service, modules, module)
         } else {

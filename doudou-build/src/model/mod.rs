@@ -78,6 +78,8 @@ pub struct Service {
     pub types: Vec<TypeDef>,
     /// The error types, in order of first use.
     pub errors: Vec<ErrorDef>,
+    /// The error enums that only an `Authenticate` can return. No document or client has them.
+    pub(crate) auth_errors: Vec<ErrorDef>,
     /// The type of `#[errors(…)]`, which replaces problem details.
     pub(crate) error_format: Option<TypeRef>,
     /// The declaration of `#[envelope(…)]`.
@@ -253,6 +255,8 @@ pub struct Method {
     pub scopes: Vec<String>,
     /// The services that may call. If it is empty, the caller needn't be a service.
     pub callers: Vec<String>,
+    /// Whether `#[undecided_access]` keeps the server from starting outside development.
+    pub is_undecided: bool,
     /// The `#[annotation]` pairs, which middleware can read from the route.
     pub annotations: Vec<(String, String)>,
     /// The settings of `#[idempotency_key]`.

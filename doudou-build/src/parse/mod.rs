@@ -107,8 +107,9 @@ fn read_service(
     types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
     types.check_garde_feature(&methods);
 
+    let auth_errors = types.read_auth_errors(root, &methods);
     let assembled = assemble(types, root, &item, package, methods);
-    let service = Service { rust: trait_path, description, ..assembled };
+    let service = Service { rust: trait_path, description, auth_errors, ..assembled };
     if options.server {
         types.check_pitfalls(root, &item, &service);
     }
@@ -154,6 +155,7 @@ fn assemble(
         methods,
         types: Vec::new(),
         errors: Vec::new(),
+        auth_errors: Vec::new(),
         error_format: types.read_error_format(root, &item.attrs),
         envelope: types.read_envelope(root, &item.attrs),
         invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),

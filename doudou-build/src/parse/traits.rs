@@ -17,13 +17,6 @@ const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
 const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialOrd Problem Schema \
                          Table Validate allow dd deprecated derive doc example garde serde";
 
-/// A garde context for which no `Default` was found.
-pub(super) struct ContextWithoutDefault {
-    pub(super) name: String,
-    /// Whether it certainly has none, because all of its traits are known.
-    pub(super) is_certain: bool,
-}
-
 /// The reason why a type's wire format doesn't follow from its declaration.
 struct CustomFormat {
     /// The rest of a sentence that starts with the type's name.
@@ -66,8 +59,8 @@ impl Types<'_> {
         self.modules.compiles_output() && !self.impls(module).is_incomplete
     }
 
-    /// Returns a type's garde context, if it has one and no `Default` was found for that.
-    pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<ContextWithoutDefault> {
+    /// Returns the name of a type's garde context, if that certainly lacks `Default`.
+    pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<String> {
         let (module, _) = self.origins[id.0].item;
         let item = self.modules.item(self.origins[id.0].item);
         let path = match super::attributes::garde::context(type_attributes(&item)?) {
@@ -78,7 +71,7 @@ impl Types<'_> {
 
         let Some(Resolved::Item(context_id)) = self.modules.resolve(module, &segments_of(&path))
         else {
-            return Some(ContextWithoutDefault { name, is_certain: false });
+            return None;
         };
         if self.item_may_implement(context_id, &name, &["Default"]) {
             return None;
@@ -87,7 +80,7 @@ impl Types<'_> {
         let context = self.modules.item(context_id);
         let is_certain = has_only_known_derives(type_attributes(&context)?)
             && self.needs_visible_impls(context_id.0);
-        Some(ContextWithoutDefault { name, is_certain })
+        if is_certain { Some(name) } else { None }
     }
 
     /// Records a field that serde skips if it keeps the current type from being `Send`.

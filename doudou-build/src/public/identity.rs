@@ -143,7 +143,8 @@ fn of_object(object: &Fields, classes: &[usize]) -> String {
 fn of_error(error: &ErrorDef, classes: &[usize]) -> String {
     let variants = error.variants.iter().map(|variant| {
         let body = of_fields(&variant.fields, classes) + &of_reply(&variant.reply, classes);
-        text!(variant.code, variant.statuses, variant.is_problem, variant.from_problem, body)
+        let codes = (&variant.code, &variant.envelope_code);
+        text!(codes, variant.statuses, variant.is_problem, variant.from_problem, body)
     });
     text!(error.name) + &variants.collect::<String>()
 }

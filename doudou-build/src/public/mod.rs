@@ -57,6 +57,7 @@ impl PublicApi {
             methods: Vec::new(),
             types: Vec::new(),
             errors: Vec::new(),
+            auth_errors: Vec::new(),
             deprecated: OnceLock::new(),
             method_names: OnceLock::new(),
             query_keys: OnceLock::new(),

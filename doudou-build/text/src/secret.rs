@@ -83,12 +83,13 @@ pub fn is_stored_secret(name: &str) -> bool {
         key_digest key_hash pass_hash password_digest password_encrypted password_hashed \
         password_hashes password_md5 password_salt passwords private_keys pw_hash pwd recovery_codes \
         refresh_tokens reset_code secret_access_key secrets session_tokens signing_key token_digest \
-        token_hashes user_pass";
-    /// Positions, versions and assets, which give no access.
+        token_hashes user_pass activation_digest activation_key auth_key password_history \
+        remember_digest reset_digest reset_key security_stamp session_key";
+    /// Positions, versions, presets and assets, which give no access.
     const HARMLESS: &str = "base_token cache_key_hash change_token concurrency_token \
         continuation_token cursor_token delta_token fencing_token idempotency_key_hash \
-        idempotency_token next_token page_token pagination_token public_key_hash quote_token \
-        resume_token sync_token version_token";
+        idempotency_token next_token page_token pagination_token preset_code preset_key \
+        public_key_hash quote_token resume_token sync_token version_token";
     let is_in = |list: &str| is_among(name, &list.split(' ').collect::<Vec<_>>());
     (is_secret_name(name) || is_in(COLUMNS)) && !is_in(HARMLESS)
 }

@@ -50,7 +50,7 @@ pub(super) fn try_schemes<A: Authenticate>(
                 Ok(Some(credentials)) => credentials,
                 Ok(None) => continue,
                 Err(Malformed) => {
-                    refusals.add(&Error::unauthorized("the credentials are malformed"));
+                    refusals.add(route, &Error::unauthorized("the credentials are malformed"));
                     continue;
                 }
             };
@@ -69,7 +69,7 @@ pub(super) fn try_schemes<A: Authenticate>(
                         Some((principal, Admission::with(|admission| admission.validity)))
                     }
                     Err(error) => {
-                        refusals.add(&error);
+                        refusals.add(route, &error);
                         None
                     }
                 }
@@ -223,13 +223,13 @@ pub(super) struct Refusals {
 
 impl Refusals {
     /// Records the error of one scheme.
-    fn add(&mut self, error: &Error) {
+    fn add(&mut self, route: &Route, error: &Error) {
         // An expired session cookie, for example, counts as no credentials.
         let is_ignorable = Admission::with(|admission| admission.is_ignorable);
         self.has_credentials |= !is_ignorable;
 
         // This logs an internal error even if a later scheme succeeds.
-        let problem = error.to_problem();
+        let problem = (route.variants.0)(error).unwrap_or_else(|| error.to_problem());
         if self.problem.as_ref().is_none_or(|kept| kept.status < problem.status) {
             self.problem = Some(Box::new(problem));
         }

@@ -110,9 +110,12 @@ pub use untagged::Untagged;
 pub use urlencoded::{Encoded, form_fields, query_fields};
 #[cfg(feature = "garde")]
 #[doc(hidden)]
-pub use valid::{Checkable, Findings, Name, Names, Survey, Unchecked};
+pub use valid::{Checkable, DefaultContext, Findings, Name, Names, Survey, Unchecked};
 #[doc(hidden)]
-pub use {crate::error::of_cause, rejection::with_invalid_status};
+pub use {
+    crate::error::{ErrorEnum, NoStdError, of_cause},
+    rejection::with_invalid_status,
+};
 
 /// Imports all items of the parent module. A program may forbid clippy's `wildcard_imports`, which
 /// doesn't look into this macro.

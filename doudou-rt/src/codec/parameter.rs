@@ -20,16 +20,13 @@ use std::fmt;
 ///
 /// # Errors
 ///
-/// 404 for an empty segment, 400 for one that isn't a `T`.
+/// 404 for an empty segment, 400 for one that isn't a `T`, or that names a file outside its folder.
 pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejection> {
     let text = decode_segment(name, segment)?;
-    let is_unsafe = leaves_folder(&text);
-    let value = required(Place::Path, name, Some(text));
-    // Only a value that reaches the method is worth a warning.
-    if is_unsafe && value.is_ok() {
-        warnings::unsafe_path(name);
+    if leaves_folder(&text) {
+        warnings::unsafe_path(name)?;
     }
-    value
+    required(Place::Path, name, Some(text))
 }
 
 /// Whether `Path::join` would leave its folder with this text.

@@ -1,4 +1,5 @@
-//! Warnings about input that is accepted, but probably not handled as its sender expects.
+//! Warns of input that is probably not handled as its sender expects, and refuses it if that is
+//! unsafe.
 
 use std::cell::Cell;
 use std::fmt::Arguments;
@@ -128,16 +129,17 @@ fn digits(name: &str) -> String {
     name.chars().filter(char::is_ascii_digit).collect()
 }
 
-/// Reports a path parameter whose value is an absolute path, or has a `..` segment.
+/// Refuses an absolute path, or one with a `..` segment, in a path parameter that names a file,
+/// unless a comment `// doudou: keep` exempts its name.
 #[cold]
-pub(super) fn unsafe_path(name: &str) {
-    if Decoder::current().is_some_and(|decoder| decoder.files.contains(&name)) {
-        let problem = format_args!(
-            "accepted a leading slash or a `..` segment in `{name}`, which is unsafe in a file's \
-             path; to refuse such values, write `{{*{name}}}` in the route"
-        );
-        report("path", name, problem);
+pub(super) fn unsafe_path(name: &str) -> Result<(), Rejection> {
+    let is_file =
+        |decoder: &Decoder| decoder.files.contains(&name) && !decoder.kept.contains(&name);
+    if Decoder::current().is_some_and(is_file) {
+        let reason = "it names a file, so it can't start with a slash or have a `..` segment";
+        return Err(invalid(Place::Path, name, reason));
     }
+    Ok(())
 }
 
 /// Refuses a single value that was sent several times with different texts, unless a comment

@@ -34,9 +34,29 @@ pub enum ConfigError {
     /// The management pages are enabled with a user name but no password.
     #[error(
         "GDD_MANAGE_USER is set, but GDD_MANAGE_PASS is empty; set GDD_MANAGE_PASS, or unset \
-         GDD_MANAGE_USER to serve /go-doudou/ to this machine only"
+         GDD_MANAGE_USER"
     )]
     MissingPassword,
+    /// Outside development, a node would accept gossip from other machines without a key.
+    #[error(
+        "without a key, any host that reaches the gossip port can join the cluster and receive its \
+         calls; set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`. A \
+         plain key splits a running cluster, so deploy `none,KEY` there, then `KEY,none`, then \
+         `KEY`. If only trusted hosts reach the port, set GDD_MEM_UNENCRYPTED=on instead"
+    )]
+    MissingGossipKey,
+    /// A debug build listens on loopback by default, but its settings lead to other machines.
+    #[error(
+        "{name} has {host}, but a debug build listens only on loopback; for a cluster across \
+         machines, set GDD_HOST=0.0.0.0 on every node"
+    )]
+    #[non_exhaustive]
+    OnlyLoopback {
+        /// The name of the variable.
+        name: &'static str,
+        /// The host in its value that isn't a loopback address.
+        host: String,
+    },
     /// A variable is set, the program's [`Config`](super::Config) lacks its value, and starting
     /// without that value would do harm.
     #[error(

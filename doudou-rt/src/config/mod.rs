@@ -98,7 +98,8 @@ pub struct Config {
     /// `GDD_ACCESS_LOG`: logs one line per request at level info, with route, status, duration and
     /// size. Default: `off`.
     pub access_log: bool,
-    /// `GDD_HOST`: address to listen on; empty means all interfaces. Default: unset.
+    /// `GDD_HOST`: address to listen on; empty means all interfaces, but loopback for a debug
+    /// build in development. Default: unset.
     pub host: String,
     /// `GDD_PORT`: port to listen on; 0 or an empty value picks a free port and logs it. Default:
     /// `6060`.
@@ -175,8 +176,8 @@ pub struct Config {
     pub ready_path: String,
     /// `GDD_MANAGE_USER`: user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`. Default: unset.
     pub manage_user: String,
-    /// `GDD_MANAGE_PASS`: password for `/go-doudou/`; without one, only requests from this machine
-    /// are served. Default: unset.
+    /// `GDD_MANAGE_PASS`: password for `/go-doudou/`; without one, only this machine is served,
+    /// and only in development or on `GDD_MANAGE_PORT`. Default: unset.
     pub manage_pass: Secret,
     /// `GDD_MANAGE_PORT`: separate port for `/go-doudou/`; 0 picks a free port and logs it; unset
     /// uses the service's port. Default: unset.
@@ -218,9 +219,12 @@ pub struct Config {
     /// `GDD_MEM_CLUSTER`: cluster name; packets from other clusters are dropped. Default: unset.
     pub mem_cluster: String,
     /// `GDD_MEM_SECRET_KEY`: gossip encryption keys; the first encrypts and all decrypt, so keys
-    /// can be rotated node by node; `none` among them stands for no encryption, as does an empty
-    /// value. Default: unset.
+    /// can be rotated node by node; `none` among them stands for no encryption. Outside
+    /// development, a node that listens beyond loopback needs one. Default: unset.
     pub mem_secret_key: Secret,
+    /// `GDD_MEM_UNENCRYPTED`: lets a node start without `GDD_MEM_SECRET_KEY`, in a network whose
+    /// hosts are all trusted. Default: `off`.
+    pub mem_unencrypted: bool,
     /// `GDD_MEM_CIDRS_ALLOWED`: networks from which gossip is accepted; empty allows all. Default:
     /// unset.
     pub mem_cidrs_allowed: Vec<Network>,

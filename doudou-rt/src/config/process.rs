@@ -49,6 +49,17 @@ pub(crate) fn published_zone() -> Option<String> {
 }
 
 impl Config {
+    /// Whether the profile is one for development. Without a profile, a debug build is.
+    pub(crate) fn is_development(&self) -> bool {
+        doudou_text::dotenv::is_development(&self.env)
+    }
+
+    /// Whether only this machine may connect, which is the default of a debug build in development.
+    /// A release build may be an image with `GDD_ENV=test`, which must be reachable.
+    pub(crate) fn is_local_only(&self) -> bool {
+        self.host.is_empty() && cfg!(debug_assertions) && self.is_development()
+    }
+
     /// Makes the field `prefer_zone`, if it is set, apply to the clients of the process.
     pub(crate) fn publish_zone(&self) {
         let Some(is_preferred) = self.prefer_zone else { return };
@@ -64,8 +75,7 @@ impl Config {
         if let Some(records) = self.record {
             return Ok(records);
         }
-        let is_development = doudou_text::dotenv::is_development(&self.env);
-        let records = owns_process && self.manage_enable && is_development;
+        let records = owns_process && self.manage_enable && self.is_development();
         if records && switch("GDD_RECORD") == Some(false) {
             return Err(ConfigError::Ignored { name: "GDD_RECORD" });
         }

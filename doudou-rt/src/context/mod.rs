@@ -62,6 +62,8 @@ pub struct Context<P = ()> {
     #[cfg(feature = "client")]
     pub(crate) propagated: Option<std::sync::Arc<HeaderMap>>,
     calling_service: Option<&'static str>,
+    #[cfg(feature = "logins")]
+    pub(crate) cors: Option<crate::config::origin::AdmittedByCors>,
     principal: P,
 }
 
@@ -82,6 +84,8 @@ impl<P> Context<P> {
             peer: auth::peer(parts),
             forwarded: parts.extensions.remove(),
             calling_service: CallingService::of(route, parts),
+            #[cfg(feature = "logins")]
+            cors: parts.extensions.get().copied(),
             principal,
         }
     }

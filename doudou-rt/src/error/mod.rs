@@ -4,12 +4,15 @@ mod cause;
 mod format;
 mod message;
 mod problem;
+mod variants;
 
 pub use cause::of_cause;
 pub use format::ErrorFormat;
 pub(crate) use message::Message;
 pub(crate) use problem::{ENVELOPE_CODE, PROBLEM_JSON};
 pub use problem::{Problem, ProblemType};
+pub(crate) use variants::Variants;
+pub use variants::{ErrorEnum, NoStdError};
 
 use http::StatusCode;
 use std::fmt;

@@ -39,6 +39,11 @@ struct Marks {
     typ: Option<Value>,
     /// Cognito: `access` or `id`.
     token_use: Option<Value>,
+    /// `refresh-token` is all that tells Casdoor's refresh tokens from its access tokens.
+    #[serde(rename = "tokenType")]
+    casdoor_type: Option<Value>,
+    /// Django's Simple JWT: `access` or `refresh`.
+    token_type: Option<Value>,
     /// The hash of an access token, which only an ID token has.
     at_hash: Option<IgnoredAny>,
     /// Every ID token has it, and Clerk's session tokens don't.
@@ -72,6 +77,12 @@ impl Claims {
 
     /// Classifies a provider's token. `media_type` is the `typ` of its header.
     pub(super) fn usage(&self, media_type: Option<&str>) -> Use {
+        let Ok(marks) = self.parse::<Marks>() else { return Use::Other };
+        let kinds = [&marks.casdoor_type, &marks.token_type].into_iter().flatten();
+        if kinds.filter_map(Value::as_str).any(|kind| kind.to_lowercase().starts_with("refresh")) {
+            return Use::Other;
+        }
+
         let media_type = media_type.unwrap_or("jwt").to_ascii_lowercase();
         match media_type.trim_start_matches("application/") {
             "jwt" | "jws" | "jose" => {}
@@ -81,7 +92,6 @@ impl Claims {
         }
 
         // The header has a generic type, so the claims decide.
-        let Ok(marks) = self.parse::<Marks>() else { return Use::Other };
         if marks.events.as_ref().is_some_and(|events| events.get(LOGOUT_EVENT).is_some()) {
             return Use::Other;
         }
@@ -216,6 +226,9 @@ mod tests {
             (Some("JWT"), json!({ "sub": "ada", "roles": ["ADMIN"] }), false),
             (Some("JWT"), json!({ "typ": "Refresh", "scope": "read" }), false),
             (None, json!({ "token_use": "id" }), false),
+            (Some("JWT"), json!({ "tokenType": "access-token", "scope": "read" }), true),
+            (Some("JWT"), json!({ "tokenType": "refresh-token", "scope": "read" }), false),
+            (Some("at+jwt"), json!({ "token_type": "refresh" }), false),
             (None, json!({ "client_id": "shop", "at_hash": "h" }), false),
             (Some("logout+jwt"), json!({ "client_id": "shop" }), false),
         ] {

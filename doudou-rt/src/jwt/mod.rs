@@ -2,7 +2,7 @@
 //! service's own keys or those of an OpenID Connect (OIDC) provider.
 //!
 //! Roles and scopes are read from the token, so the user's claims need no fields for them. They are
-//! checked during authentication, because `has_role` sees only the principal.
+//! recorded during authentication, because `has_role` sees only the principal.
 
 mod cache;
 mod claims;
@@ -21,20 +21,17 @@ mod token;
 use std::any::type_name;
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::config::origin;
 use crate::service::BoxFuture;
 use crate::service::admission::Admission;
-use crate::service::auth::check_grants;
-use crate::{
-    Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Route,
-    Scheme, Settings,
-};
+use crate::service::auth::check_scopes;
+use crate::service::csrf::Trusted;
+use crate::{Authenticate, Caller, ConfigError, Credentials, Error, Result, Route, Settings};
 use cache::Cache;
 pub use own::IssueError;
 use own::{Failure, Own};
@@ -98,6 +95,7 @@ use token::Token;
 /// Unless `JWT_ACCEPT_ID_TOKENS` is on, a provider's token must be recognisable as an access token.
 /// The first of these rules that applies decides:
 ///
+/// - If the claim `tokenType` or `token_type` begins with `refresh`, it is a refresh token.
 /// - If the header's `typ` is other than `JWT`, `JWS` or `JOSE`, it must be `at+jwt` (RFC 9068).
 /// - If the token has the claim `typ` or `token_use`, that claim must be `Bearer` or `access`.
 /// - Otherwise it must have no `at_hash`. It must also have one of the claims `scope`, `scp`,
@@ -109,8 +107,8 @@ use token::Token;
 #[doc(alias("OIDC", "OpenID Connect", "OAuth", "JWKS", "bearer token"))]
 pub struct Jwt<C> {
     shared: Arc<Shared>,
-    /// The other origins whose pages may use a cookie. `None` disables the check.
-    origins: Option<Arc<[String]>>,
+    /// The other origins whose pages may use a cookie.
+    origins: Arc<[String]>,
     claims: PhantomData<fn() -> C>,
 }
 
@@ -118,7 +116,6 @@ struct Shared {
     issuers: Vec<Issuer>,
     cache: Cache,
     log: Log,
-    csrf_warning: Once,
 }
 
 #[derive(Clone)]
@@ -237,13 +234,8 @@ impl<C> Jwt<C> {
 
     fn of(issuers: Vec<Issuer>) -> Self {
         Self {
-            shared: Arc::new(Shared {
-                issuers,
-                cache: Cache::default(),
-                log: Log::default(),
-                csrf_warning: Once::new(),
-            }),
-            origins: None,
+            shared: Arc::new(Shared { issuers, cache: Cache::default(), log: Log::default() }),
+            origins: Arc::default(),
             claims: PhantomData,
         }
     }
@@ -300,37 +292,19 @@ impl<C> Jwt<C> {
     /// Two issuers may use the same `sub` for different users, so identify a user by `iss` too.
     #[must_use]
     pub fn or(&self, other: &Self) -> Self {
-        let origins = self.origins.as_ref().or(other.origins.as_ref()).cloned();
+        let origins = [&self.origins[..], &other.origins].concat().into();
         let issuers = [&self.shared.issuers[..], &other.shared.issuers].concat();
         Self { origins, ..Self::of(issuers) }
     }
 
-    /// Protects tokens in cookies against cross-site request forgery, as `Sessions` does. A request
-    /// that may change data gets a 403 if it comes from a page whose origin is neither the service's
-    /// own nor one of `origins`, such as `"https://app.example.com"`.
+    /// Lets the pages of these origins, such as `"https://app.example.com"`, send a token in a cookie.
     ///
-    /// Without this call, the first request that may change data with a cookie logs a warning.
+    /// Such tokens are always protected against cross-site request forgery. A request that may change
+    /// data gets a 403 if it comes from a page of another origin, unless that is listed here, or
+    /// `GDD_CORS_ORIGINS` admits it with `GDD_CORS_CREDENTIALS`.
     #[must_use]
     pub fn with_csrf_protection<'a>(self, origins: impl IntoIterator<Item = &'a str>) -> Self {
-        Self { origins: Some(origins.into_iter().map(str::to_owned).collect()), ..self }
-    }
-
-    fn check_origin(&self, caller: &Caller<'_>) -> Result<()> {
-        let Some(origins) = &self.origins else {
-            self.shared.csrf_warning.call_once(|| {
-                tracing::warn!(
-                    method = caller.route().name,
-                    "`Jwt` reads a token from a cookie, so pages of other origins may act as the \
-                     user; call `.with_csrf_protection([])` on it"
-                );
-            });
-            return Ok(());
-        };
-        if origin::is_trusted(caller.uri(), caller.headers(), origins) {
-            return Ok(());
-        }
-        let detail = "the request comes from another origin, which the service doesn't list";
-        Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into())
+        Self { origins: origins.into_iter().map(str::to_owned).collect(), ..self }
     }
 
     /// Signs a token that is valid for `JWT_LIFETIME`. It adds the claims `iss`, `aud`, `iat` and
@@ -398,8 +372,13 @@ pub(crate) fn test_token(claims: &impl Serialize) -> Result<String> {
 }
 
 impl Shared {
-    /// Verifies a token, and checks the roles and scopes of a route.
-    async fn accept<C: DeserializeOwned>(&self, token: &str, route: Option<&Route>) -> Result<C> {
+    /// Verifies a token, and checks the scopes of a route. The roles are only recorded, because an
+    /// `Authenticate` around the `Jwt` may have its own.
+    async fn accept<C: DeserializeOwned>(
+        self: &Arc<Self>,
+        token: &str,
+        route: Option<&Route>,
+    ) -> Result<C> {
         let report = |refusal| self.log.report(refusal);
         let cached = self.cache.get(token);
         let is_new = cached.is_none();
@@ -416,10 +395,15 @@ impl Shared {
         let has_role = |role: &str| token.claims.has_role(&issuer.role_claims, role);
         let has_scope = |scope: &str| token.claims.has_scope(&issuer.scope_claims, scope);
         if let Some(route) = route {
-            if let Err(forbidden) = check_grants(route, has_role, has_scope) {
+            if let Err(forbidden) = check_scopes(route, has_scope) {
                 // The refusal is only for the log. The caller gets the 403, not the refusal's 401.
                 drop(report(issuer.lacking_grants(&token, route)));
                 return Err(forbidden);
+            }
+            if !route.roles.is_empty() && !route.roles.iter().any(|role| has_role(role)) {
+                let (shared, refusal) = (self.clone(), issuer.lacking_grants(&token, route));
+                let explain = Box::new(move || drop(shared.log.report(refusal)));
+                Admission::with(|admission| admission.explain_roles = Some(explain));
             }
             Admission::with(|admission| admission.validity.is_revocable = true);
         }
@@ -474,19 +458,14 @@ impl Issuer {
 impl<C: DeserializeOwned + Send + Sync + 'static> Authenticate for Jwt<C> {
     type Principal = C;
 
-    const CHECKS_GRANTS: bool = true;
-
     async fn authenticate(&self, credentials: Credentials<'_>, caller: &Caller<'_>) -> Result<C> {
         let token: &str = match &credentials {
             Credentials::Bearer(token) => token,
             Credentials::ApiKey(token) => token,
             Credentials::Basic { .. } => return Err(Error::unauthorized("a token is required")),
         };
-        if matches!(caller.scheme, Scheme::ApiKey { place: KeyPlace::Cookie, .. })
-            && origin::needs_check(caller.parts)
-        {
-            self.check_origin(caller)?;
-        }
+        Trusted { origins: &self.origins, list: "`Jwt::with_csrf_protection`" }
+            .check_caller(caller)?;
         self.shared.accept(token, Some(caller.route())).await
     }
 }

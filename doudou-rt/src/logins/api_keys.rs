@@ -36,8 +36,8 @@ struct Detail {
     /// The account's tenant at the key's creation, by which `Db::delete_tenant` finds the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
-    /// The only tenant whose account the key may open. A tenant's handle sets it if the account
-    /// doesn't exist, because another tenant's next account could get its id.
+    /// The only tenant whose account the key may open. doudou 0.1.13 stored it for an account
+    /// that didn't exist yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     only_tenant: Option<String>,
     /// The tag of the account's table; see `owners`.
@@ -106,7 +106,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// # Errors
     ///
-    /// 404 on a tenant's handle, for an account of another tenant.
+    /// 404 if there is no such account, or if it belongs to another tenant than the handle's. For
+    /// an account that a transaction has just inserted, call this [`within`](Self::within) it.
     pub async fn create_key(
         &self,
         account: T::Key,
@@ -115,22 +116,18 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        if self.is_foreign(&key).await? {
-            return Err(no_account());
-        }
-        let row = self.owner(account).await?;
-        if let Some(row) = &row {
-            self.check(row)?;
-        }
+        // The next account with this id would inherit the key.
+        let row = self.owner(account).await?.ok_or_else(no_account)?;
+        self.check(&row)?;
 
         let account = &key;
         let content = Detail {
             name: name.to_owned(),
             scopes: scopes.iter().copied().map(str::to_owned).collect(),
-            tenant: row.as_ref().and_then(Db::tenant_of),
-            only_tenant: if row.is_none() { self.own_tenant().map(str::to_owned) } else { None },
+            tenant: Db::tenant_of(&row),
+            only_tenant: None,
             table: Some(Self::own_tag()),
-            digests: Digests { password: row.and_then(|row| self.password_digest(&row)) },
+            digests: Digests { password: self.password_digest(&row) },
         };
         let detail = &serde_json::to_string(&content)?;
         let new = New { kind: KIND, account, detail, lifetime, ..New::default() };

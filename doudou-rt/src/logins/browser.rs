@@ -1,16 +1,15 @@
-//! Sessions in cookies, and the check against requests from other origins.
+//! Sessions in cookies.
 
 use std::borrow::Cow;
 use std::time::Duration;
 
-use http::{HeaderMap, Uri};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::sessions::{Sessions, Tokens, invalid};
-use crate::config::origin::is_trusted;
 use crate::db::Keyed;
-use crate::{Context, Problem, Result, codec};
+use crate::service::csrf::Trusted;
+use crate::{Context, Result, codec};
 
 // With this prefix, neither a subdomain nor a page without https can set the cookies.
 const ACCESS: &str = "__Host-session";
@@ -38,7 +37,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// 401 `InvalidToken` without a session. 403 `CrossOrigin` for a page of another origin.
     pub async fn renew_in_browser<P>(&self, context: &Context<P>) -> Result<Vec<String>> {
-        self.check_origin(context.uri(), context.headers())?;
+        self.trusted().check(context.uri(), context.headers(), context.cors)?;
         let token = received(context, REFRESH).ok_or_else(invalid)?;
         Ok(cookies(&self.renew(&token).await?))
     }
@@ -50,7 +49,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// 403 `CrossOrigin` if a page of another origin has sent the request.
     pub async fn end_in_browser<P>(&self, context: &Context<P>) -> Result<Vec<String>> {
-        self.check_origin(context.uri(), context.headers())?;
+        self.trusted().check(context.uri(), context.headers(), context.cors)?;
         // The browser loses these cookies, so their session ends in whichever tenant it is.
         if let Some(token) = received(context, REFRESH).or_else(|| received(context, ACCESS))
             && let Some(session) = self.session_of(&token).await?
@@ -60,14 +59,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         Ok([ACCESS, REFRESH].map(|name| cookie(name, "", Duration::ZERO)).into())
     }
 
-    /// Refuses a request that a page of another origin has caused. `SameSite` alone would admit
-    /// other subdomains and ports.
-    pub(super) fn check_origin(&self, uri: &Uri, headers: &HeaderMap) -> Result<()> {
-        if is_trusted(uri, headers, &self.settings.session_origins) {
-            return Ok(());
-        }
-        let detail = "the request comes from another origin, which SESSION_ORIGINS doesn't list";
-        Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into())
+    /// Returns the other origins whose pages may use the cookies.
+    pub(super) fn trusted(&self) -> Trusted<'_> {
+        Trusted { origins: &self.settings.session_origins, list: "SESSION_ORIGINS" }
     }
 }
 

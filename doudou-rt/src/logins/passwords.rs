@@ -9,10 +9,10 @@ use doudou_jobs::Store;
 use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
 use super::throttle::{self, Client, Throttle};
 use crate::config::notice;
-use crate::config::origin::is_trusted;
 use crate::db::{self, Assign, Column, Condition, Db, Field, IntoQuery as _, Read};
 use crate::idempotency::lasting::Lasting;
 use crate::login_table::{Table, digest};
+use crate::service::csrf::Trusted;
 use crate::{ConfigError, Context, Error, Problem, Result, Settings};
 
 /// Maximum length of a new password, in characters.
@@ -254,7 +254,8 @@ where
         if password.len() > 4 * LONGEST {
             return Err(wrong_password());
         }
-        let is_foreign = !is_trusted(context.uri(), context.headers(), &self.origins);
+        let trusted = Trusted { origins: &self.origins, list: "SESSION_ORIGINS" };
+        let is_foreign = trusted.check(context.uri(), context.headers(), context.cors).is_err();
         let client = Client { ip: throttle::address(context), is_foreign };
         let db = self.db.checked_later();
 

@@ -10,15 +10,18 @@ use http::request::Parts;
 use subtle::ConstantTimeEq;
 
 use crate::service::auth::after_scheme;
-use crate::{Problem, Response};
+use crate::{Config, Problem, Response};
 
 /// The Basic challenge. No service uses this realm, because a browser reuses a password for every
 /// challenge of a realm (RFC 7617, section 2.2).
 const CHALLENGE: HeaderValue =
     HeaderValue::from_static("Basic realm=\"doudou management\", charset=\"UTF-8\"");
 
-/// The access rule: Basic authentication if a password is set, otherwise local requests only.
-pub(super) enum Access {
+/// The callers that may see the pages.
+#[derive(PartialEq)]
+pub(crate) enum Access {
+    /// No caller. A proxy on this machine can make every visitor look local.
+    Closed,
     /// Loopback peers that show no sign of a proxy.
     Loopback,
     /// The base64 text that follows `Basic` in the header `Authorization`.
@@ -26,20 +29,22 @@ pub(super) enum Access {
 }
 
 impl Access {
-    pub(super) fn new(user: &str, password: &str) -> Self {
-        if password.is_empty() {
-            return Self::Loopback;
+    /// `has_own_port` says that the pages aren't on the port of the API, which a proxy publishes.
+    pub(super) fn new(config: &Config, has_own_port: bool) -> Self {
+        let password = config.manage_pass.expose();
+        if !password.is_empty() {
+            Self::Basic(BASE64_STANDARD.encode(format!("{}:{password}", config.manage_user)))
+        } else if has_own_port || config.is_development() {
+            Self::Loopback
+        } else {
+            Self::Closed
         }
-        Self::Basic(BASE64_STANDARD.encode(format!("{user}:{password}")))
-    }
-
-    pub(super) fn is_open(&self) -> bool {
-        matches!(self, Self::Loopback)
     }
 
     /// Returns the 401 or 403 response, or `None` if access is granted.
     pub(super) fn refuse(&self, head: &Parts, peer: IpAddr) -> Option<Response> {
         match self {
+            Self::Closed => Some(Problem::new(403).with_detail(CLOSED).into_response()),
             Self::Loopback => {
                 let is_local = peer.to_canonical().is_loopback()
                     && !is_proxied(head)
@@ -59,6 +64,10 @@ impl Access {
         }
     }
 }
+
+/// The reason for [`Access::Closed`], and its cure.
+pub(crate) const CLOSED: &str = "outside development, the management pages need a password: set \
+    GDD_MANAGE_PASS, or serve them to this machine on a GDD_MANAGE_PORT";
 
 const ONLY_HERE: &str = "without GDD_MANAGE_USER and GDD_MANAGE_PASS these pages are served only \
     to this machine: by its address or as localhost, over HTTP/1.1 or HTTP/2, without a proxy";
@@ -95,8 +104,8 @@ const PROXY_HEADERS: &[&str] = &[
     "x-varnish",
 ];
 
-/// Whether the request shows a sign of a proxy. By default nginx adds no header, but it sends
-/// HTTP/1.0, which browsers and curl do not.
+/// Whether the request shows a sign of a proxy. nginx adds no header by default. Before 1.29.7 it
+/// sends HTTP/1.0, which browsers and curl do not.
 fn is_proxied(head: &Parts) -> bool {
     let is_proxy_header = |name: &str| PROXY_HEADERS.iter().any(|prefix| name.starts_with(prefix));
     head.version < Version::HTTP_11
@@ -152,6 +161,14 @@ mod tests {
         head
     }
 
+    fn access_with(user: &str, password: &str) -> Access {
+        let manage_user = user.to_owned();
+        Access::new(
+            &Config { manage_user, manage_pass: password.into(), ..Config::default() },
+            true,
+        )
+    }
+
     fn status(access: &Access, header: Option<&str>, peer: IpAddr) -> u16 {
         let mut headers = HeaderMap::new();
         if let Some(header) = header {
@@ -162,7 +179,7 @@ mod tests {
 
     #[test]
     fn without_a_password_only_loopback_peers_are_allowed() {
-        let access = Access::new("", "");
+        let access = access_with("", "");
         for (peer, expected) in [
             ("127.0.0.1", 200),
             ("127.8.9.1", 200),
@@ -179,7 +196,7 @@ mod tests {
     #[test]
     fn with_a_password_every_peer_needs_valid_credentials() {
         let basic = |text: &str| format!("Basic {}", BASE64_STANDARD.encode(text));
-        let access = Access::new("admin", "secret");
+        let access = access_with("admin", "secret");
         assert_eq!(status(&access, Some(&basic("admin:secret")), FAR), 200);
         let lower = basic("admin:secret").replacen("Basic", "basic", 1);
         assert_eq!(status(&access, Some(&lower), FAR), 200);
@@ -190,13 +207,13 @@ mod tests {
         assert_eq!(status(&access, None, here), 401);
         assert_eq!(status(&access, Some("Bearer x"), here), 401);
         assert_eq!(status(&access, Some("B"), here), 401);
-        assert_eq!(status(&Access::new("", "secret"), Some(&basic(":secret")), FAR), 200);
-        assert_eq!(status(&Access::new("admin", ""), Some(&basic("admin:")), FAR), 403);
+        assert_eq!(status(&access_with("", "secret"), Some(&basic(":secret")), FAR), 200);
+        assert_eq!(status(&access_with("admin", ""), Some(&basic("admin:")), FAR), 403);
     }
 
     #[test]
     fn without_a_password_proxied_requests_and_foreign_hosts_are_rejected() {
-        let access = Access::new("", "");
+        let access = access_with("", "");
         let here = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let is_refused = |name: &'static str, value: &'static str| {
             let headers = [(name.parse().unwrap(), HeaderValue::from_static(value))];

@@ -28,7 +28,7 @@ mod times;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use access::Access;
+pub(crate) use access::{Access, CLOSED};
 use cluster::Cluster;
 use document::Document;
 use documentation::TryOut;
@@ -117,7 +117,7 @@ fn belongs_to(path: &str, route: &Route) -> bool {
 ///
 /// All pages but that of the jobs are read-only.
 pub(crate) struct Manage {
-    access: Access,
+    pub(crate) access: Access,
     root: RootPath,
     frame: Frame,
     services: Vec<Description>,
@@ -137,18 +137,20 @@ pub(crate) struct Manage {
 }
 
 impl Manage {
-    /// Creates the pages for the services at `address`. `registry` is set in a cluster.
+    /// Creates the pages for the services at `address`. `has_own_port` says that the pages are on
+    /// another port. `registry` is set in a cluster.
     pub(crate) fn new(
         config: &Config,
         services: &[Description],
         address: SocketAddr,
+        has_own_port: bool,
         metrics: Arc<Metrics>,
         health: Arc<Health>,
         registry: Option<Registry>,
     ) -> Self {
         let service = crate::registry::service_name(config, services);
         Self {
-            access: Access::new(&config.manage_user, config.manage_pass.expose()),
+            access: Access::new(config, has_own_port),
             root: config.route_root_path.clone(),
             frame: Frame::new(service.clone()),
             services: services.to_vec(),
@@ -195,11 +197,6 @@ impl Manage {
     /// Whether `path` is a management path.
     pub(crate) fn owns(path: &str) -> bool {
         path.strip_prefix(BARE_PREFIX).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    }
-
-    /// Whether no password is set.
-    pub(crate) fn is_open(&self) -> bool {
-        self.access.is_open()
     }
 
     /// Returns the status for a caller that may not see the pages.

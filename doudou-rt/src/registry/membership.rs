@@ -1,7 +1,7 @@
 //! A node's view of the cluster, and the handle of a running node.
 
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -46,8 +46,8 @@ use crate::config::{Config, Mode};
 /// Gossip uses the same port number for UDP and TCP.
 ///
 /// A seed without a port means port 56199. Without `GDD_MEM_PORT`, a node takes that port if one of
-/// its seeds uses it, or if it has no seeds and listens beyond loopback. Otherwise, or if the port
-/// is in use, it takes a free one. It also moves to a free port when `doudou seed`, or another node
+/// its seeds uses it, or if it has no seeds and no setting names a loopback address. Otherwise, or
+/// if the port is in use, it takes a free one. It also moves to a free port when `doudou seed`, or another node
 /// with `GDD_MEM_PORT=56199`, starts on the same machine. Any local process can request that move;
 /// set `GDD_MEM_PORT` to keep the port fixed.
 #[derive(Clone, Default)]
@@ -62,7 +62,8 @@ impl Registry {
     }
 
     /// Joins a cluster as a client-only node. Uses the `GDD_MEM_*` settings regardless of
-    /// `GDD_MODE`, and listens on `GDD_HOST` if that is an IP address.
+    /// `GDD_MODE`, and listens on `GDD_HOST` if that is an IP address. Without it, a debug build in
+    /// development listens on loopback.
     ///
     /// Seeds need not be up yet. They are retried until one responds.
     ///
@@ -83,8 +84,12 @@ impl Registry {
     /// Fails if the settings are invalid or the gossip port cannot be bound.
     pub async fn join(config: &Config) -> Result<Membership, JoinError> {
         USES_CLUSTER.store(true, Relaxed);
-        let mut node =
-            node_config(&Config { mode: Mode::Micro, ..config.clone() }, config.host.parse().ok())?;
+        let ip = if config.is_local_only() {
+            Some(Ipv4Addr::LOCALHOST.into())
+        } else {
+            config.host.parse().ok()
+        };
+        let mut node = node_config(&Config { mode: Mode::Micro, ..config.clone() }, ip)?;
         // With port 0, the node chooses its port only when it binds.
         let gossip = if config.mem_port == 0 { None } else { Some(config.mem_port) };
         let ports = Ports { gossip, ..Ports::default() }.published(config)?;

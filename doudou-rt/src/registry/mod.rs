@@ -14,6 +14,7 @@ mod list;
 mod membership;
 mod node_config;
 mod ports;
+mod reach;
 
 pub(crate) use describe::{About, describe, service_name};
 #[cfg(feature = "srv")]

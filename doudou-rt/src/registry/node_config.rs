@@ -8,6 +8,7 @@ use doudou_cluster::node::{Advertised, NodeConfig, initial_ip};
 use doudou_cluster::syntax::is_host_name;
 use doudou_cluster::{AddressFilter, OnConflict, Seed, Settings, Timing};
 
+use super::reach;
 use crate::Config;
 use crate::config::process::non_empty;
 use crate::config::{ConfigError, MemProfile, Mode, WrongValue, host_name, secret_keys};
@@ -21,6 +22,11 @@ pub(crate) fn node_config(
     service: Option<IpAddr>,
 ) -> Result<NodeConfig, ConfigError> {
     config.check_cluster()?;
+    let gossips = config.mode == Mode::Micro;
+    let is_local_by_default = config.is_local_only() && service.is_some_and(|ip| ip.is_loopback());
+    if is_local_by_default {
+        reach::require_one_machine(config, if gossips { &config.mem_seed } else { &[] })?;
+    }
     let allows_ipv6 = service.is_none_or(|ip| ip.is_ipv6());
     let service = service.filter(|ip| !ip.is_unspecified());
     let advertised = advertised_host(config, service)?;
@@ -49,17 +55,23 @@ pub(crate) fn node_config(
              set another address, or leave it empty"
         );
     }
-    Ok(NodeConfig {
+    let node = NodeConfig {
         settings,
         advertised,
         fallback,
         ip: listen_ip,
         port: config.mem_port,
+        expects_joins: !listen_ip.is_loopback()
+            || is_local_by_default && config.mem_host.is_empty(),
         published_port: None,
         weight_interval: weight_interval(config),
         snapshot: Some(config.mem_snapshot.clone()).filter(|path| !path.as_os_str().is_empty()),
         is_quiet: config.mem_log_disable,
-    })
+    };
+    if gossips {
+        reach::require_key(config, &node)?;
+    }
+    Ok(node)
 }
 
 /// Returns the host to advertise: `GDD_MEM_HOST`, or else the address of the services.
@@ -190,7 +202,8 @@ mod tests {
     use super::*;
 
     fn node(mem_host: &str, service: Option<&str>) -> (Advertised, IpAddr) {
-        let config = Config { mem_host: mem_host.to_owned(), ..Config::default() };
+        let host = service.unwrap_or_default().to_owned();
+        let config = Config { host, mem_host: mem_host.to_owned(), ..Config::default() };
         let node = node_config(&config, service.map(|ip| ip.parse().unwrap())).unwrap();
         (node.advertised, node.ip)
     }

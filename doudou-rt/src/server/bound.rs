@@ -178,6 +178,7 @@ impl Listening {
         // Check the services, and read the settings.
         config.check()?;
         services.check()?;
+        services.check_access(&config)?;
         let timeouts = services.timeouts()?;
         let Options { end_guard, defaults, layered, mut hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
@@ -216,8 +217,9 @@ impl Listening {
         jobs.prepare(&config).await?;
 
         // Open the ports.
+        let host = if options.is_local_only { "localhost" } else { &config.host };
         let Sockets { service: listeners, address, manage: manage_listeners } =
-            listen::open(&config, per_core, sockets).await?;
+            listen::open(host, &config, per_core, sockets).await?;
         let manage_address = match &manage_listeners {
             Some(listeners) => Some(listeners[0].local_addr().map_err(ServeError::Listener)?),
             None => None,
@@ -249,7 +251,7 @@ impl Listening {
         end_guard.0.set_health(health);
         hooks.extend(records.as_ref().and_then(Records::export));
         let endpoints = Endpoints {
-            pages: observers.pages(observed, address),
+            pages: observers.pages(observed, address, manage_address.is_some()),
             health: if usage.serves_health { Some(health.clone()) } else { None },
             ready_path: ready_path.clone(),
         };

@@ -32,6 +32,16 @@ pub enum ServeError {
     #[cfg(feature = "grpc")]
     #[error("{0}")]
     Grpc(String),
+    /// Outside development, a method still has `#[undecided_access]`.
+    #[error(
+        "`{method}` has `#[undecided_access]`, so the service starts only in development; say who \
+         may call it: `#[security(bearer)] #[roles(\"ADMIN\")]`, or `#[security(none)]` for anyone"
+    )]
+    #[non_exhaustive]
+    UndecidedAccess {
+        /// The name of the first such method.
+        method: &'static str,
+    },
     /// A route's `timeout` annotation is not a valid duration.
     #[error("{0}")]
     Timeout(WrongAnnotation),
@@ -202,7 +212,7 @@ impl TlsError {
 #[non_exhaustive]
 pub struct WrongAnnotation {
     /// The route that has the invalid annotation.
-    pub route: Route,
+    pub route: &'static Route,
     /// The value of the annotation.
     pub value: &'static str,
 }

@@ -206,15 +206,16 @@ impl Listeners {
     }
 }
 
-/// Binds the service and management ports, except those for which a socket is passed.
+/// Binds the service and management ports on `host`, except those for which a socket is passed.
 pub(super) async fn open(
+    host: &str,
     config: &Config,
     per_core: bool,
     Inherited { service, manage }: Inherited,
 ) -> Result<Sockets, ServeError> {
-    let Config { host, port, .. } = config;
     let is_inherited = !service.is_empty();
-    let listeners = if is_inherited { service } else { listen(host, *port, "GDD_PORT").await? };
+    let listeners =
+        if is_inherited { service } else { listen(host, config.port, "GDD_PORT").await? };
     let address = listeners[0].local_addr().map_err(ServeError::Listener)?;
     let service = if per_core {
         Listeners::PerCore(copy_per_core(listeners, is_inherited).map_err(ServeError::Listener)?)
@@ -277,9 +278,10 @@ mod tests {
     async fn the_runtimes_race_for_a_listener_that_was_handed_over() {
         let socket = StdListener::bind("127.0.0.1:0").unwrap();
         let config = Config { port: 1, ..Config::default() };
-        let doors = open(&config, true, Inherited { service: vec![socket], manage: Vec::new() })
-            .await
-            .unwrap();
+        let doors =
+            open("", &config, true, Inherited { service: vec![socket], manage: Vec::new() })
+                .await
+                .unwrap();
         let Listeners::PerCore(listeners) = doors.service else { panic!("it is shared") };
         assert_eq!(listeners.len(), cores::count());
         for listener in listeners {

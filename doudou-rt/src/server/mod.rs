@@ -162,6 +162,8 @@ struct Options {
     changes: Vec<ConfigChange>,
     /// Whether [`Server::run`] has started the server.
     owns_process: bool,
+    /// Whether the server listens on loopback, because nothing names its address.
+    is_local_only: bool,
 }
 
 impl Options {
@@ -181,6 +183,7 @@ impl Options {
             announcers: Vec::new(),
             changes: Vec::new(),
             owns_process: false,
+            is_local_only: false,
         }
     }
 }

@@ -92,14 +92,21 @@ impl Observers {
         Ok(Self { metrics, health, failures, records, watch })
     }
 
-    /// Returns the management pages, if they are enabled. `address` is that of the service.
-    pub(super) fn pages(&self, observed: Observed<'_>, address: SocketAddr) -> Option<Manage> {
+    /// Returns the management pages, if they are enabled. `address` is that of the service, and
+    /// `has_own_port` says that the pages are on another port.
+    pub(super) fn pages(
+        &self,
+        observed: Observed<'_>,
+        address: SocketAddr,
+        has_own_port: bool,
+    ) -> Option<Manage> {
         // There are metrics if and only if the pages are enabled.
         let metrics = self.metrics.clone()?;
         let pages = Manage::new(
             observed.config,
             &observed.services.descriptions,
             address,
+            has_own_port,
             metrics,
             self.health.clone(),
             observed.cluster.map(Cluster::registry),

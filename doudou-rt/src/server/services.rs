@@ -9,7 +9,7 @@ use super::{Conflict, ServeError, WrongAnnotation};
 use crate::config::duration;
 use crate::path::template::probe;
 use crate::service::Router;
-use crate::{Description, Route, Service};
+use crate::{Config, Description, Route, Service};
 
 /// The services of a server, in matching order.
 pub(super) struct Services {
@@ -66,6 +66,17 @@ impl Services {
         if conflicts.is_empty() { Ok(()) } else { Err(ServeError::Conflicts(conflicts)) }
     }
 
+    /// Fails outside development if a method has `#[undecided_access]`.
+    pub(super) fn check_access(&self, config: &Config) -> Result<(), ServeError> {
+        let is_undecided = |route: &&Route| route.annotation("#[undecided_access]").is_some();
+        match self.routes().find(is_undecided) {
+            Some(route) if !config.is_development() => {
+                Err(ServeError::UndecidedAccess { method: route.name })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the routes whose requests go to an earlier service.
     fn conflicts(&self) -> Vec<Conflict> {
         let mut routes = Vec::new();
@@ -109,10 +120,10 @@ struct ServiceRoute {
 }
 
 /// Parses the `timeout` annotation of a route. Fails unless it is a duration above zero.
-fn timeout_of(route: &Route) -> Result<Option<Duration>, ServeError> {
+fn timeout_of(route: &'static Route) -> Result<Option<Duration>, ServeError> {
     let Some(value) = route.annotation("timeout") else { return Ok(None) };
     match duration(value) {
         Some(timeout) if !timeout.is_zero() => Ok(Some(timeout)),
-        _ => Err(ServeError::Timeout(WrongAnnotation { route: *route, value })),
+        _ => Err(ServeError::Timeout(WrongAnnotation { route, value })),
     }
 }

@@ -104,6 +104,7 @@ impl Server<Layers> {
         sockets: Inherited,
     ) -> Result<Listening, ServeError> {
         let address = self.options.address.take();
+        self.options.is_local_only = address.is_none() && config.is_local_only();
         if let Some(address) = &address {
             (config.host, config.port) = listen::split_address(address)?;
         }

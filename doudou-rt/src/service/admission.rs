@@ -22,6 +22,8 @@ pub(crate) struct Admission {
     pub(crate) validity: Validity,
     /// Whether a refusal counts as absent credentials, where a login is optional.
     pub(crate) is_ignorable: bool,
+    /// Logs the roles of a token that has none of the route's. It is called if the caller is refused.
+    pub(crate) explain_roles: Option<Box<dyn FnOnce() + Send>>,
 }
 
 /// The roles and the scopes of a route that all verified credentials grant.
@@ -43,7 +45,13 @@ pub struct Validity {
 impl Admission {
     pub(crate) fn new(route: &'static Route) -> RefCell<Self> {
         let validity = Validity::default();
-        RefCell::new(Self { route, granted: None, validity, is_ignorable: false })
+        RefCell::new(Self {
+            route,
+            granted: None,
+            validity,
+            is_ignorable: false,
+            explain_roles: None,
+        })
     }
 
     /// Runs `work` on the current admission. Returns the default outside of an authentication.

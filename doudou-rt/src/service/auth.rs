@@ -223,8 +223,8 @@ pub trait Authenticate: Send + Sync + 'static {
     /// The authenticated caller. Methods get it from their [`Context`](crate::Context).
     type Principal: Send + Sync + 'static;
 
-    /// Whether `authenticate` itself checks the roles and scopes of the route, because they are in
-    /// the credentials and not in the principal.
+    /// Whether `authenticate` itself checks the roles and scopes of the route, because it does more
+    /// after that.
     #[doc(hidden)]
     const CHECKS_GRANTS: bool = false;
 
@@ -236,7 +236,8 @@ pub trait Authenticate: Send + Sync + 'static {
     /// # Errors
     ///
     /// Return [`Error::unauthorized`] for invalid credentials; the response then lists the accepted
-    /// schemes. Any other error is sent like the error of a method. If several schemes fail and
+    /// schemes. A variant of an enum that derives `Problem` keeps its response, also through `?`.
+    /// Any other error is sent like the error of a method. If several schemes fail and
     /// none succeeds, the error with the highest status is sent.
     fn authenticate(
         &self,
@@ -247,14 +248,15 @@ pub trait Authenticate: Send + Sync + 'static {
     /// Returns whether the caller has a role named in `#[roles(…)]`.
     ///
     /// By default, the caller has the roles of the token that `authenticate` has passed to a `Jwt`
-    /// or to `Sessions`, and otherwise none.
+    /// or to `Sessions`, and otherwise none. Your own implementation decides in place of those.
     fn has_role(&self, principal: &Self::Principal, role: &str) -> bool {
         let _ = principal;
         Admission::with(|admission| admission.has_role(role))
     }
 
     /// Returns whether the caller has a scope named in `#[scopes(…)]`. The default is like that of
-    /// [`has_role`](Self::has_role).
+    /// [`has_role`](Self::has_role). A `Jwt` or `Sessions` has already refused a token or an API key
+    /// that lacks the scope.
     fn has_scope(&self, principal: &Self::Principal, scope: &str) -> bool {
         let _ = principal;
         Admission::with(|admission| admission.has_scope(scope))
@@ -298,22 +300,20 @@ pub(crate) fn authorize<A: Authenticate>(
     if A::CHECKS_GRANTS {
         return Ok(());
     }
-    let has_role = |role: &str| auth.has_role(principal, role);
-    check_grants(route, has_role, |scope| auth.has_scope(principal, scope))
+    if !route.roles.is_empty() && !route.roles.iter().any(|role| auth.has_role(principal, role)) {
+        if let Some(explain) = Admission::with(|admission| admission.explain_roles.take()) {
+            explain();
+        }
+        return Err(Error::forbidden("the caller has none of the required roles"));
+    }
+    check_scopes(route, |scope| auth.has_scope(principal, scope))
 }
 
 /// The start of the text that refuses a caller for a scope.
 pub(crate) const LACKS_SCOPE: &str = "the caller lacks the scope";
 
-/// Fails with a 403 unless the caller has one of the route's roles and all of its scopes.
-pub(crate) fn check_grants(
-    route: &Route,
-    has_role: impl Fn(&str) -> bool,
-    has_scope: impl Fn(&str) -> bool,
-) -> Result<(), Error> {
-    if !route.roles.is_empty() && !route.roles.iter().any(|role| has_role(role)) {
-        return Err(Error::forbidden("the caller has none of the required roles"));
-    }
+/// Fails with a 403 unless the caller has all of the route's scopes.
+pub(crate) fn check_scopes(route: &Route, has_scope: impl Fn(&str) -> bool) -> Result<(), Error> {
     match route.scopes.iter().find(|scope| !has_scope(scope)) {
         Some(scope) => Err(Error::forbidden(format_args!("{LACKS_SCOPE} `{scope}`"))),
         None => Ok(()),

@@ -4,6 +4,8 @@ pub(crate) mod admission;
 #[cfg(any(feature = "grpc", feature = "mcp"))]
 pub(crate) mod arguments;
 pub(crate) mod auth;
+#[cfg(any(feature = "jwt", feature = "logins"))]
+pub(crate) mod csrf;
 pub(crate) mod hook;
 mod route_error;
 mod router;
@@ -97,6 +99,8 @@ pub struct Route {
     pub annotations: &'static [(&'static str, &'static str)],
     /// Whether this is the endpoint of MCP. A method may have the same name and path.
     pub(crate) is_mcp: bool,
+    /// Recognises the service's error enums in the error of an `Authenticate`.
+    pub(crate) variants: crate::error::Variants,
 }
 
 impl Route {
@@ -113,6 +117,7 @@ impl Route {
             scopes: &[],
             annotations: &[],
             is_mcp: false,
+            variants: crate::error::Variants(|_| None),
         }
     }
 
@@ -131,6 +136,13 @@ impl Route {
         roles: &'static [&'static str],
     ) -> Self {
         Self { security, roles, ..self }
+    }
+
+    /// Sets the function that returns the response for a variant of the service's error enums.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_variants(self, find: fn(&crate::Error) -> Option<crate::Problem>) -> Self {
+        Self { variants: crate::error::Variants(find), ..self }
     }
 
     /// Requires all of these scopes.

@@ -26,6 +26,41 @@ async fn a_port_that_is_taken_fails_the_start_and_is_named() {
 }
 
 #[tokio::test]
+async fn outside_development_a_node_beyond_loopback_needs_a_key_or_says_that_it_has_none() {
+    let open = || Config { env: "prod".to_owned(), host: String::new(), ..config("a", &[]) };
+    let error = Server::new(Ping).config(open()).bind().await.unwrap_err();
+    let joined = doudou_rt::registry::Registry::join(&open()).await.unwrap_err();
+    for error in [format!("{error:?}"), joined.to_string()] {
+        for cure in ["GDD_MEM_SECRET_KEY", "`none,KEY`", "GDD_MEM_UNENCRYPTED=on"] {
+            assert!(error.contains(cure), "{error}");
+        }
+    }
+    for allowed in [
+        Config { mem_secret_key: format!("none,{}", KEYS[0]).into(), ..open() },
+        Config { mem_unencrypted: true, ..open() },
+        Config { host: "127.0.0.1".to_owned(), ..open() },
+        Config { env: "dev".to_owned(), host: "0.0.0.0".to_owned(), ..open() },
+    ] {
+        Server::new(Ping).config(allowed).bind().await.unwrap();
+    }
+}
+
+#[cfg(debug_assertions)]
+#[tokio::test]
+async fn a_debug_build_on_loopback_refuses_the_settings_of_a_cluster_across_machines() {
+    let local = || Config { host: String::new(), ..config("a", &[]) };
+    for remote in [
+        Config { mem_seed: vec!["node.invalid:7946".to_owned()], ..local() },
+        Config { mem_host: "node.invalid".to_owned(), ..local() },
+    ] {
+        let error = format!("{:?}", Server::new(Ping).config(remote).bind().await.unwrap_err());
+        assert!(error.contains("node.invalid") && error.contains("GDD_HOST=0.0.0.0"), "{error}");
+    }
+    let node = Node::start(local()).await;
+    assert!(node.gossip().await.ip().is_loopback());
+}
+
+#[tokio::test]
 async fn a_name_that_is_in_use_is_refused_and_its_owner_is_not_disturbed() {
     let a = Node::start(Config { manage_enable: true, ..config("a", &[]) }).await;
     let seeds = [a.gossip().await];

@@ -5,7 +5,7 @@ use doudou_rt::{Body, Config, Description, Jwt, KeyPlace, Response, Route, Schem
 use doudou_rt::{Server, Service, codec};
 use serde_json::{Value, json};
 
-use crate::log::Log;
+use crate::server::service::{Running, config};
 
 const SCHEMES: &[Scheme] = &[
     Scheme::Bearer,
@@ -94,24 +94,25 @@ async fn a_response_for_a_cookie_or_a_key_is_private_by_default() {
 }
 
 #[tokio::test]
-async fn a_cookie_without_csrf_protection_is_reported_once() {
-    let log = Log::collect(tracing::Level::WARN);
-    let tokens = Jwt::test();
-    let cookie = format!("session={}", token());
-    for (method, header, warnings) in [
-        ("GET", ("cookie", &*cookie), 0),
-        ("POST", ("x-key", &*token()), 0),
-        ("POST", ("cookie", &*cookie), 1),
-        ("POST", ("cookie", &*cookie), 1),
+async fn a_cookie_is_refused_from_another_origin_unless_cors_admits_its_credentials() {
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    for (cors_credentials, header, origin, expected) in [
+        (false, ("cookie", "session="), "https://app.example.com", 403),
+        (true, ("cookie", "session="), "https://app.example.com", 200),
+        (true, ("cookie", "session="), "https://other.example.com", 403),
+        (true, ("x-key", ""), "https://other.example.com", 200),
     ] {
-        assert_eq!(status(&tokens, method, &[header]).await, 200);
-        assert_eq!(log.text().matches("with_csrf_protection").count(), warnings);
+        let cors_origins = vec!["https://app.example.com".to_owned()];
+        let config = Config { cors_origins, cors_credentials, ..config() };
+        let server = Running::serve(Profile(Jwt::test()), config).await;
+        let request = client.post(format!("http://{}/", server.address)).header("origin", origin);
+        let response = request.header(header.0, header.1.to_owned() + &token()).send().await;
+        assert_eq!(response.unwrap().status(), expected, "{cors_credentials} {origin}");
     }
 }
 
 #[tokio::test]
 async fn csrf_protection_refuses_the_cookies_of_unlisted_origins() {
-    let log = Log::collect(tracing::Level::WARN);
     let protected = Jwt::<Value>::test().with_csrf_protection(["https://app.example.com"]);
     let cookie = format!("session={}", token());
     for tokens in [Jwt::test().or(&protected), protected.for_purpose("login"), protected] {
@@ -125,5 +126,4 @@ async fn csrf_protection_refuses_the_cookies_of_unlisted_origins() {
             assert_eq!(status(&tokens, method, &headers).await, expected, "{method} {origin}");
         }
     }
-    assert!(!log.text().contains("with_csrf_protection"));
 }

@@ -21,6 +21,18 @@ async fn the_address_overrides_host_and_port_and_no_other_setting() {
 }
 
 #[tokio::test]
+async fn a_debug_build_in_development_listens_on_loopback_unless_it_has_a_host() {
+    for (env, host, is_local) in
+        [("", "", true), ("test", "", true), ("prod", "", false), ("", "0.0.0.0", false)]
+    {
+        let config = Config { env: env.to_owned(), host: host.to_owned(), ..config() };
+        let server = Server::new(Echo).config(config).bind().await.unwrap();
+        let expected = is_local && cfg!(debug_assertions);
+        assert_eq!(server.local_addr().ip().is_loopback(), expected, "{env} {host}");
+    }
+}
+
+#[tokio::test]
 async fn an_invalid_or_taken_address_is_named_in_the_error() {
     let other = Running::start(config()).await;
     for address in ["8080", "::1", "localhost:65536", "http://localhost:0", &other.address] {

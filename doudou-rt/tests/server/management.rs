@@ -82,6 +82,30 @@ async fn every_page_asks_for_the_user_and_the_password() {
     assert_eq!(wire.get("/ping").await.text(), "pong");
 }
 
+/// A proxy on this machine can make any visitor look local.
+#[tokio::test]
+async fn outside_development_the_port_of_the_api_has_no_page_without_a_password() {
+    let in_production = |config| Config { env: "prod".to_owned(), ..config };
+    let server = Running::start(in_production(managed())).await;
+    let mut wire = Wire::connect(&server.address).await;
+    for place in CLOSED {
+        let answer = wire.get(&format!("/go-doudou/{place}")).await;
+        assert!(is_problem(&answer, 403) && answer.text().contains("GDD_MANAGE_PASS"), "{place}");
+    }
+    for path in ["/ping", "/go-doudou/health/live", "/go-doudou/health/ready"] {
+        assert_eq!(wire.get(path).await.status, 200, "{path}");
+    }
+
+    let server = Running::start(in_production(Config { manage_port: Some(0), ..managed() })).await;
+    let mut wire = Wire::connect(&server.handle.manage_addr().unwrap().to_string()).await;
+    assert_eq!(wire.get("/go-doudou/config.json").await.status, 200);
+
+    let server =
+        Running::start(in_production(Config { manage_pass: "a".into(), ..managed() })).await;
+    let mut wire = Wire::connect(&server.address).await;
+    assert_eq!(ask(&mut wire, "GET", "/go-doudou/config.json", &basic(":a")).await.status, 200);
+}
+
 /// A browser sends credentials to every path in the directory of the URL that challenged it. A
 /// challenge at `/go-doudou` would therefore leak the password to `/ping`.
 #[tokio::test]

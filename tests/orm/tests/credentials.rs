@@ -21,12 +21,25 @@ fn of_users(db: &Db) -> Sessions<User> {
 }
 
 #[tokio::test]
-async fn a_token_has_72_characters_and_opens_no_other_table() {
+async fn two_tables_of_one_pool_cannot_share_a_name() {
     let db = Db::test(dao::TABLES.with_logins()).await;
+    let _users = [of_users(&db), of_users(&db)];
+    let teams = Sessions::from_values(&db, "shop", |team: &Team| (team.id, ""), []);
+    assert!(teams.unwrap_err().to_string().contains("give one of them another name"));
+    of_teams(&db, "teams");
+}
+
+/// Two programs may still give one name to different tables.
+#[tokio::test]
+async fn a_token_has_72_characters_and_opens_no_other_table() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let url = format!("sqlite://{}", file.path().display());
+    let db = doudou_test_support::orm::connect(&url, &[("DB_SYNC", "apply")]).await;
+    db.sync(dao::TABLES.with_logins()).await.unwrap();
     let user = db.insert(named("ada")).await.unwrap();
     db.insert(team::New { name: "ada".into() }).await.unwrap();
     let users = of_users(&db);
-    let teams = of_teams(&db, "shop");
+    let teams = of_teams(&Db::connect(&url).await.unwrap(), "shop");
     let tokens = users.start(&user).await.unwrap();
     let link = users.single_use(user.id, "reset", HOUR).await.unwrap();
     assert_eq!(
@@ -50,9 +63,13 @@ async fn startup_warns_of_keys_whose_account_is_gone() {
             let id = db.insert(named(name)).await.unwrap().id;
             users.create_key(id, "a", &[], HOUR).await.unwrap();
         }
+        // These keys belong to another table, and lose their account too.
+        let team = db.insert(team::New { name: "gone".into() }).await.unwrap().id;
         for name in ["teams", "shop"] {
-            of_teams(&db, name).create_key(77, "a", &[], HOUR).await.unwrap();
+            let teams = of_teams(&Db::connect(&url).await.unwrap(), name);
+            teams.create_key(team, "a", &[], HOUR).await.unwrap();
         }
+        db.execute("DELETE FROM team", ()).await.unwrap();
         let other = Db::connect(&url).await.unwrap();
         other.purge_where(user::ID.eq(2)).await.unwrap();
         // A soft-deleted row keeps its id.

@@ -169,6 +169,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
          `#[security(none)]` makes a method public, and `none` beside a scheme makes it optional.",
     ),
     spec(
+        "undecided_access",
+        &[Target::Trait, Target::Method],
+        "#[undecided_access]",
+        "Marks generated methods. The server starts only in development until they have `#[roles]`, \
+         `#[callers]` or `#[security(none)]`, or you delete this attribute.",
+    ),
+    spec(
         "roles",
         &[Target::Trait, Target::Method],
         "#[roles(\"ADMIN\", \"OPERATOR\")]",

@@ -40,6 +40,8 @@ pub(crate) struct OperationSyntax {
     pub(crate) tool: Option<String>,
     pub(crate) summary: Option<String>,
     pub(crate) hidden: bool,
+    /// Whether `#[undecided_access]` applies.
+    pub(crate) is_undecided: bool,
     pub(crate) skips_grpc: bool,
 }
 
@@ -105,13 +107,8 @@ impl OperationSyntax {
                 _ => Err(Finding::over(attribute, "`#[grpc]` takes only `skip`", "")
                     .with_help("`.proto(…)` in build.rs serves all other methods as gRPC")),
             },
-            "hidden" => match attribute.meta {
-                Meta::Path(_) => {
-                    self.hidden = true;
-                    Ok(())
-                }
-                _ => Err(Finding::over(attribute, "`#[hidden]` takes no arguments", "")),
-            },
+            "hidden" => flag(&mut self.hidden, name, attribute),
+            "undecided_access" => flag(&mut self.is_undecided, name, attribute),
             _ => Ok(()),
         }
     }
@@ -138,7 +135,13 @@ impl OperationSyntax {
         let mut annotations = inherited.annotations.clone();
         annotations.retain(|(key, _)| self.annotations.iter().all(|(own, _)| own != key));
         annotations.extend(self.annotations);
+        // The `none` of a trait may be older than a marked method, so it doesn't decide for that.
+        let is_public =
+            |security: &Option<Vec<Scheme>>| security.as_ref().is_some_and(Vec::is_empty);
+        let is_marked =
+            self.is_undecided || inherited.is_undecided && !is_public(&inherited.security);
         Self {
+            is_undecided: is_marked && !is_public(&self.security),
             has_none: if self.security.is_some() { self.has_none } else { inherited.has_none },
             security: self.security.or_else(|| inherited.security.clone()),
             roles: self.roles.or_else(|| inherited.roles.clone()),
@@ -184,6 +187,15 @@ impl OperationSyntax {
             }
         }
     }
+}
+
+/// Sets `place` for the attribute `name`, which takes no arguments.
+fn flag(place: &mut bool, name: &str, attribute: &Attribute) -> Result<(), Finding> {
+    if !matches!(attribute.meta, Meta::Path(_)) {
+        return Err(Finding::over(attribute, format!("`#[{name}]` takes no arguments"), ""));
+    }
+    *place = true;
+    Ok(())
 }
 
 /// Stores the value of an attribute, and fails if `place` had one already.

@@ -14,7 +14,6 @@ use crate::model::{
 use crate::parse::attributes::pattern::to_ecma;
 use crate::parse::modules::segments_of;
 use crate::parse::state::Types;
-use crate::parse::traits::ContextWithoutDefault;
 use crate::parse::types::extern_check::check_pattern;
 
 /// An error message and a suggested fix.
@@ -64,23 +63,12 @@ impl Types<'_> {
             return None;
         }
 
-        let ContextWithoutDefault { name: context, is_certain } =
-            self.context_without_default(id)?;
-        let diagnostic = if is_certain {
-            let message =
-                format!("the server can't create `{context}`, the garde context of this type");
-            Diagnostic::error(message, param.span, "")
-        } else if self.defs[id.0].garde.is_uncertain {
-            // The generated code for such a type compiles whether or not its rules can run.
-            let message =
-                format!("the rules of this type are checked only if `{context}` has `Default`");
-            Diagnostic::warning(message, param.span, "")
-        } else {
-            // rustc reports a context that lacks `Default`.
-            return None;
-        };
+        // rustc reports the contexts whose traits aren't all known.
+        let context = self.context_without_default(id)?;
+        let message =
+            format!("the server can't create `{context}`, the garde context of this type");
         let help = format!("implement `Default` for `{context}`, or validate in the method");
-        Some(diagnostic.with_help(help))
+        Some(Diagnostic::error(message, param.span, "").with_help(help))
     }
 
     /// Returns the error of the first rule that can't be applied. `subject` names the value in it.

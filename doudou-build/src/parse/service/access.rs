@@ -28,7 +28,7 @@ impl Types<'_> {
         if let Some(scopes) = &mut inherited.scopes {
             scopes.retain(|scope| !kept.iter().any(|comment| comment.has(scope)));
         }
-        self.warn_of_annotations(trait_span, &inherited);
+        self.refuse_idle_annotations(trait_span, &inherited);
 
         let by_span: HashMap<_, _> = methods.iter().map(|method| (method.span, method)).collect();
         let guarded =
@@ -61,7 +61,7 @@ impl Types<'_> {
             {
                 self.warn_of_missing_scopes(method, scoped);
             }
-            self.warn_of_annotations(span, &written);
+            self.refuse_idle_annotations(span, &written);
         }
     }
 
@@ -94,18 +94,21 @@ impl Types<'_> {
         );
     }
 
-    /// Warns of annotations that look like guards.
-    fn warn_of_annotations(&mut self, span: Span, operation: &OperationSyntax) {
+    /// Refuses annotations that look like guards, unless the item has the guard too.
+    fn refuse_idle_annotations(&mut self, span: Span, operation: &OperationSyntax) {
         for (key, _) in &operation.annotations {
             let plural = format!("{}s", key.trim_end_matches('s'));
-            if matches!(&*plural, "roles" | "scopes") {
+            let is_idle = match &*plural {
+                "roles" => operation.roles.is_none(),
+                "scopes" => operation.scopes.is_none(),
+                _ => false,
+            };
+            if is_idle {
                 let message = format!("`#[annotation({key} = …)]` restricts no caller by itself");
-                let help = format!("write `#[{plural}(\"…\")]`");
-                self.push_unless_kept(
-                    Diagnostic::warning(message, span, "")
-                        .about(&format!("annotation:{key}"))
-                        .with_help(help),
-                );
+                let error = Diagnostic::error(message, span, "")
+                    .about(&format!("annotation:{key}"))
+                    .with_help(format!("write `#[{plural}(\"…\")]`"));
+                self.modules.diagnostics.push(error.unless_kept());
             }
         }
     }

@@ -24,10 +24,14 @@ impl Types<'_> {
     ) -> Result<Option<usize>, ()> {
         let errors_before = self.errors.len();
         let read = self.read_error_type(module, ty);
-        self.settle();
+        self.finish_errors(errors_before);
+        read
+    }
 
-        // The defaults of the new errors' fields are evaluated once all pending types are read.
-        for number in errors_before..self.errors.len() {
+    /// Reads all pending types, and then evaluates the defaults of the errors from `first` on.
+    pub(super) fn finish_errors(&mut self, first: usize) {
+        self.settle();
+        for number in first..self.errors.len() {
             let mut variants = std::mem::take(&mut self.errors[number].variants);
             for variant in &mut variants {
                 let fields = std::mem::take(&mut variant.fields);
@@ -35,7 +39,6 @@ impl Types<'_> {
             }
             self.errors[number].variants = variants;
         }
-        read
     }
 
     fn read_error_type(&mut self, module: ModuleId, ty: &syn::Type) -> Result<Option<usize>, ()> {
@@ -116,7 +119,7 @@ impl Types<'_> {
     }
 
     /// Reads an error enum unless it is known already, and returns its index in `errors`.
-    fn define_error(&mut self, id: ItemId, item: &syn::ItemEnum, rust: String) -> usize {
+    pub(super) fn define_error(&mut self, id: ItemId, item: &syn::ItemEnum, rust: String) -> usize {
         if let Some(known) = self.known_errors.get(&id) {
             return *known;
         }

@@ -2,6 +2,7 @@
 
 mod access;
 mod anyhow;
+mod auth_errors;
 mod errors;
 mod implementations;
 mod keep;
@@ -262,6 +263,7 @@ fn read_method(
         security: operation.security.clone().unwrap_or_default(),
         // `#[security(none)]` has no schemes: authentication is absent, not optional.
         anonymous: operation.has_none && operation.security != Some(Vec::new()),
+        is_undecided: operation.is_undecided && roles.is_empty() && operation.callers.is_none(),
         roles,
         scopes,
         callers: operation.callers.clone().unwrap_or_default(),

@@ -13,17 +13,13 @@ impl Types<'_> {
     pub(crate) fn check_pitfalls(&mut self, module: ModuleId, item: &ItemTrait, service: &Service) {
         self.check_access(module, item, &service.methods);
         self.check_rows(service);
-        let mut warnings = self.flattened_options(&service.methods);
-        warnings.extend(self.hidden_statuses());
+        let mut found = self.flattened_options(&service.methods);
+        found.extend(self.hidden_statuses().into_iter().map(Diagnostic::unless_meant));
 
         // A generic type is reached once for each instantiation.
         let mut seen = BTreeSet::new();
-        for warning in warnings {
-            let (span, _) = warning.primary;
-            if seen.insert(span) {
-                self.push_unless_kept(warning);
-            }
-        }
+        found.retain(|diagnostic| seen.insert(diagnostic.primary.0));
+        self.modules.diagnostics.extend(found);
     }
 
     /// Returns the types in the body of a type, without those of skipped fields.
@@ -60,7 +56,8 @@ impl Types<'_> {
                 );
                 let help =
                     "remove `flatten`, or move the `Option` to each field of the flattened type";
-                found.push(Diagnostic::warning(message, field.span, "").with_help(help));
+                found
+                    .push(Diagnostic::error(message, field.span, "").with_help(help).unless_kept());
             }
         }
         found

@@ -58,7 +58,7 @@ impl Types<'_> {
 
     /// Returns the folder whose files are searched for implementations: that of the crate, or else
     /// that of the service's `module`.
-    fn folder_to_search(&self, module: ModuleId) -> &Path {
+    pub(super) fn folder_to_search(&self, module: ModuleId) -> &Path {
         let crate_dir = self.modules.crate_dir.as_path();
         // Without a root file, the crate's folder is a guess, which may lie outside the package.
         if ["lib.rs", "main.rs"].iter().any(|name| crate_dir.join(name).is_file()) {

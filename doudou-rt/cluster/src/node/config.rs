@@ -22,6 +22,8 @@ pub struct NodeConfig {
     /// Port to listen on, for UDP and TCP. 0 picks the default seed port where peers may expect it,
     /// or else a free port.
     pub port: u16,
+    /// Whether other nodes may expect this one on the default seed port, if it has no seeds itself.
+    pub expects_joins: bool,
     /// The port at which peers reach `port`, if it is forwarded from another one.
     pub published_port: Option<u16>,
     /// Interval for recomputing the weight from the load. `None` keeps the weight fixed.
@@ -58,8 +60,8 @@ impl NodeConfig {
         }
         let seeds = &self.settings.seeds;
         if seeds.is_empty() {
-            // This is the first node of a cluster, which other machines may use as their seed.
-            return !self.ip.is_loopback();
+            // This is the first node of a cluster.
+            return self.expects_joins;
         }
         // One of the seeds may be this node.
         seeds.iter().any(|seed| seed.port == Seed::PORT)

@@ -6,21 +6,13 @@ use super::sockets::Sockets;
 use super::{Node, TARGET};
 use crate::{Event, EventKind, Plaintext};
 
-/// Warns if gossip is exposed without encryption.
+/// Warns if a node with a key still accepts unencrypted gossip from other machines.
 pub(super) fn start<S: Sockets>(node: &Node<S>) {
     let settings = &node.config.settings;
     if node.local_addr().ip().is_loopback() {
         return;
     }
-    if settings.keys.is_empty() {
-        doudou_text::log!(
-            target: TARGET, WARN,
-            "gossip on {} is not encrypted: any host that reaches it can read it and evict nodes; \
-             set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`. In a \
-             running cluster, deploy `none,KEY`, then `KEY,none`, then `KEY`",
-            node.local_addr()
-        );
-    } else if settings.plaintext != Plaintext::Rejected {
+    if !settings.keys.is_empty() && settings.plaintext != Plaintext::Rejected {
         doudou_text::log!(
             target: TARGET, WARN,
             "gossip on {} still accepts unencrypted messages; remove `none` from \

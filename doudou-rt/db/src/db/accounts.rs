@@ -74,22 +74,6 @@ impl Accounts {
         holders
     }
 
-    /// Returns another table whose `Sessions` has the name of one of this table's. The accounts of
-    /// the two tables can then have the same holders.
-    fn namesake(&self, shape: &Shape) -> Option<String> {
-        self.read(|all| {
-            for own in all.iter().filter(|registration| registration.is_for(shape)) {
-                for other in all.iter().filter(|other| other.name == own.name) {
-                    let other_table = qualified(other.shape, other.shape.name());
-                    if other_table != qualified(shape, shape.name()) {
-                        return Some(other_table);
-                    }
-                }
-            }
-            None
-        })
-    }
-
     /// Whether a table holds accounts.
     pub(super) fn has(&self, shape: &Shape) -> bool {
         self.read(|all| all.iter().any(|registration| registration.is_for(shape)))
@@ -156,8 +140,8 @@ fn is_deleted(shape: &'static Shape, column: usize, live: Live) -> Node {
 }
 
 impl Db {
-    /// Keeps the logins of the accounts in `T` in step with their rows. Returns another table whose
-    /// `Sessions` has the same name.
+    /// Keeps the logins of the accounts in `T` in step with their rows. If the `Sessions` of
+    /// another table has the same name, it returns that table instead.
     #[doc(hidden)]
     pub fn register_accounts<T: Table>(
         &self,
@@ -169,6 +153,13 @@ impl Db {
 
         let lock = accounts.0.get_or_init(RwLock::default);
         let mut registrations = lock.write().unwrap_or_else(PoisonError::into_inner);
+        let table = |shape: &Shape| qualified(shape, shape.name());
+        let namesakes = registrations.iter().filter(|other| other.name == name);
+        if let Some(other) =
+            namesakes.map(|other| table(other.shape)).find(|other| *other != table(shape))
+        {
+            return Some(other);
+        }
         if !registrations.iter().any(|known| known.is_for(shape) && known.name == name) {
             let holder: Holder = Arc::new(move |found, row| {
                 let account: T = found.read(row, 0).ok()?;
@@ -176,10 +167,7 @@ impl Db {
             });
             registrations.push(Registration { shape, name: name.to_owned(), holder });
         }
-        // `namesake` takes the same lock.
-        drop(registrations);
-
-        accounts.namesake(shape)
+        None
     }
 
     /// Returns the name of a table without the prefix, and then its names before any renames.
@@ -249,9 +237,8 @@ impl Session<'_> {
         shape: &Shape,
         new: &Fetched,
     ) -> Result<()> {
-        // They could belong to a living account of another table or shard.
-        let may_be_foreign =
-            self.shared.accounts.namesake(shape).is_some() || self.builder.key_omits_shard(shape);
+        // They could belong to a living account of another shard.
+        let may_be_foreign = self.builder.key_omits_shard(shape);
         // A plain read would take the snapshot of the caller's transaction. With a lock, two
         // transactions that each add an account and its session would deadlock.
         let shares_snapshot = self.depth > 0 && !self.builder.can.sees_conflicts;

@@ -8,7 +8,7 @@ mod path;
 mod survey;
 mod violation;
 
-pub use checkable::{Checkable, Unchecked};
+pub use checkable::{Checkable, DefaultContext, Unchecked};
 use path::components;
 use survey::Overflow;
 pub use survey::Survey;

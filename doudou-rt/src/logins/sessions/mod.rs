@@ -35,7 +35,7 @@ use crate::db::{self, Db, Keyed};
 use crate::idempotency::lasting::Lasting;
 use crate::login_table::{New, Row, Table, digest, new_secret};
 use crate::service::admission::Admission;
-use crate::service::auth::check_grants;
+use crate::service::auth::check_scopes;
 use crate::{
     Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Route,
     Scheme, Settings,
@@ -139,8 +139,8 @@ pub struct Tokens {
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Reads the `SESSION_*` variables, which all have defaults.
     ///
-    /// `name` keeps the tokens of different services in one database apart. Give each table of
-    /// accounts its own. Changing it invalidates all tokens and keys.
+    /// `name` keeps the tokens of different services in one database apart. Each table of
+    /// accounts needs its own. Changing it invalidates all tokens and keys.
     ///
     /// `identify` returns the primary key and the password hash of an account. For an account
     /// without a password, it returns `""` as the hash. A password change ends all sessions of the
@@ -152,11 +152,12 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// | `SESSION_IDLE_TIMEOUT` | 7 days | A session expires if it isn't refreshed for this long. |
     /// | `SESSION_LIFETIME` | 30 days | A session expires this long after the login, even if it is refreshed regularly. |
     /// | `SESSION_REFRESH_GRACE` | `30s` | Time after a refresh during which the previous refresh token is still accepted. `0s` turns this grace period off. |
-    /// | `SESSION_ORIGINS` | none | Other origins whose pages may send requests with the session cookies, separated by commas. |
+    /// | `SESSION_ORIGINS` | none | Other origins whose pages may send requests with the session cookies, separated by commas. Those that `GDD_CORS_ORIGINS` admits with `GDD_CORS_CREDENTIALS` may do so too. |
     ///
     /// # Errors
     ///
-    /// Reports all invalid variables.
+    /// Reports all invalid variables. Fails if the `Sessions` of another table on this pool has the
+    /// same name.
     pub fn from_env(db: &Db, name: &str, identify: Identify<T>) -> Result<Self, ConfigError> {
         Self::new(db, name, identify, SessionSettings::from_env()?)
     }
@@ -165,7 +166,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// # Errors
     ///
-    /// Reports all invalid variables.
+    /// Reports all invalid variables. Fails if the `Sessions` of another table on this pool has the
+    /// same name.
     pub fn from_values<'a>(
         db: &Db,
         name: &str,
@@ -191,11 +193,12 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         });
         if let Some(other) = table_with_same_name {
             let own = &Db::table_names::<T>()[0];
-            warn_once(format!(
+            let mistake = format!(
                 "the `Sessions` of `{other}` and `{own}` are both named `{name}`, so a logout or a \
-                 deletion in one table also hits the same id in the other, and API keys from before \
-                 doudou 0.1.11 open both; rename one of them"
-            ));
+                 deletion in one table would hit the same id in the other; give one of them another \
+                 name, which ends its sessions and API keys"
+            );
+            return Err(ConfigError::Settings { mistakes: vec![mistake] });
         }
         if T::HAS_TENANT && !db.has_all_tenants() && db.tenant_id().is_none() {
             warn_once(format!(
@@ -220,7 +223,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     }
 
     /// Sets the function that checks whether an account has a role, for `#[roles]`. By default, no
-    /// account has a role.
+    /// account has a role. If your own `Authenticate` wraps the sessions, its `has_role` decides
+    /// instead.
     ///
     /// For a role hierarchy, let the function also return `true` for the roles that a higher role
     /// includes. The function can't run queries. For dynamic permissions in other tables, load them
@@ -509,8 +513,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
     }
 
-    /// Verifies an access token or an API key, and checks the route's roles and scopes. Returns the
-    /// account.
+    /// Verifies an access token or an API key, and checks the route's scopes. Returns the account.
     async fn admit(&self, kind: &str, token: &str, caller: &Caller<'_>) -> Result<T>
     where
         T: Sync,
@@ -537,9 +540,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let has_scope = |scope: &str| {
             key.as_ref().is_none_or(|key| key.scopes.iter().any(|granted| granted == scope))
         };
-        let has_role = |role: &str| (self.has_role)(&account, role);
-        check_grants(caller.route(), has_role, has_scope)?;
-        Admission::grant(has_role, has_scope);
+        check_scopes(caller.route(), has_scope)?;
+        // The roles are only recorded, because an `Authenticate` around this one may have its own.
+        Admission::grant(|role| (self.has_role)(&account, role), has_scope);
 
         Admission::with(|admission| {
             admission.validity.is_revocable = true;
@@ -584,8 +587,6 @@ fn invalid_token(detail: impl fmt::Display) -> Error {
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for Sessions<T> {
     type Principal = T;
 
-    const CHECKS_GRANTS: bool = true;
-
     async fn authenticate(&self, credentials: Credentials<'_>, caller: &Caller<'_>) -> Result<T> {
         let is_cookie = matches!(caller.scheme, Scheme::ApiKey { place: KeyPlace::Cookie, .. });
         let (kind, token): (_, &str) = match &credentials {
@@ -594,9 +595,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for
             Credentials::ApiKey(key) => (api_keys::KIND, key),
             Credentials::Basic { .. } => return Err(Error::unauthorized("a token is required")),
         };
-        if is_cookie && origin::needs_check(caller.parts) {
-            self.check_origin(caller.uri(), caller.headers())?;
-        }
+        self.trusted().check_caller(caller)?;
         // The box keeps the futures of all methods small.
         Box::pin(self.admit(kind, token, caller)).await.inspect_err(|error| {
             // A page can't remove a stale cookie, so that must not block a method whose login is

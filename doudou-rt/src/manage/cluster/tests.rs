@@ -82,7 +82,7 @@ fn management(registry: Option<Registry>, config: &Config) -> Manage {
     let metrics = Arc::new(Metrics::new(config, &services, std::iter::empty()).unwrap());
     let health = Arc::new(Health::new(Vec::new(), Duration::from_secs(1)));
     let address = SocketAddr::from(([127, 0, 0, 1], 80));
-    Manage::new(config, &services, address, metrics, health, registry)
+    Manage::new(config, &services, address, false, metrics, health, registry)
 }
 
 async fn ask(manage: &Manage, place: &str, headers: &HeaderMap) -> Response {

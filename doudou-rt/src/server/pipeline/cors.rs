@@ -48,6 +48,11 @@ impl Cors {
 }
 
 impl Grant {
+    /// Whether the request's origin may send cookies.
+    pub(crate) fn admits_credentials(&self) -> bool {
+        self.credentials && self.origin.is_some()
+    }
+
     /// Returns the response to a preflight request; `None` for any other request.
     pub(crate) fn preflight(&self, method: &Method, request: &HeaderMap) -> Option<Response> {
         if method != Method::OPTIONS || !request.contains_key(ORIGIN) {

@@ -4,14 +4,13 @@ use std::io::{self, IsTerminal, Write};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
-use doudou_text::dotenv::is_development;
 use tracing::Level;
 
 use super::unused::{self, Usage};
 use super::{banner, routes};
 use crate::Config;
 use crate::config::{self, LogFormat, notice};
-use crate::manage::{Endpoints, PREFIX};
+use crate::manage::{Access, CLOSED, Endpoints, PREFIX};
 use crate::server::services::Services;
 
 /// A server that is about to serve.
@@ -42,6 +41,7 @@ impl Announcement<'_> {
         self.warn_of_passed_sockets();
         self.warn_of_capped_limits();
         self.advise_on_management();
+        self.advise_on_loopback();
 
         let names = self.services.names();
         tracing::info!("{names} started in {:.1?}", start.elapsed());
@@ -55,11 +55,22 @@ impl Announcement<'_> {
             None => tracing::info!(
                 "set GDD_MANAGE_ENABLE=on for the documentation page {root}{PREFIX}doc and metrics"
             ),
-            Some(pages) if pages.is_open() && !is_development(&config.env) => tracing::warn!(
-                "{root}{PREFIX} answers this machine only, but a proxy on this machine can open it \
-                 to everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS"
-            ),
+            Some(pages) if pages.access == Access::Closed => tracing::warn!("{CLOSED}"),
             Some(_) => {}
+        }
+    }
+
+    /// Says how to reach a server that listens on loopback by default.
+    fn advise_on_loopback(&self) {
+        let is_on_loopback = self.addresses.iter().all(|address| address.ip().is_loopback());
+        if !self.config.is_local_only() || !is_on_loopback {
+            return;
+        }
+        let cure = "set GDD_HOST=0.0.0.0 for other machines and for containers";
+        if self.usage.is_announced {
+            tracing::warn!("a debug build registers a loopback address; {cure}");
+        } else {
+            tracing::info!("a debug build answers only this machine; {cure}");
         }
     }
 

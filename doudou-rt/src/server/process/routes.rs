@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::config::process::USES_SESSIONS;
-use crate::manage::{self, Endpoints};
+use crate::manage::{self, Access, Endpoints};
 use crate::path::RootPath;
 use crate::server::services::Services;
 use crate::{KeyPlace, Route, Scheme};
@@ -58,9 +58,10 @@ fn page_access(page: &Route, endpoints: &Endpoints) -> &'static str {
     if Endpoints::is_health(page.path) {
         return PUBLIC;
     }
-    match &endpoints.pages {
-        Some(pages) if pages.is_open() => "this machine",
-        Some(_) => "GDD_MANAGE_USER",
+    match endpoints.pages.as_ref().map(|pages| &pages.access) {
+        Some(Access::Closed) => "closed without GDD_MANAGE_PASS",
+        Some(Access::Loopback) => "this machine",
+        Some(Access::Basic(_)) => "GDD_MANAGE_USER",
         None => PUBLIC,
     }
 }

@@ -94,6 +94,9 @@ fn cluster_reason(name: &str, config: &Config, usage: Usage) -> Option<&'static 
         "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
         "MEM_CLUSTER" | "MEM_DRAIN" | "MEM_JOIN_WAIT" if usage.is_announced => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
+        "MEM_UNENCRYPTED" if !config.mem_secret_key.expose().is_empty() => {
+            Some(" with GDD_MEM_SECRET_KEY")
+        }
         "MEM_JOIN_WAIT" if config.mode == Mode::Mono => Some(" without GDD_MODE=micro"),
         "MEM_JOIN_WAIT" if !has_seeds => Some(" without GDD_MEM_SEED or GDD_MEM_SNAPSHOT"),
         "MEM_PROFILE" if sets_all_timings => Some(": all of its timings are set separately"),

@@ -15,11 +15,13 @@ use super::exchange::{Exchange, Special, State};
 use super::outgoing::{InFlight, Outgoing};
 use crate::body::Incoming;
 use crate::body::tee::Tee;
+use crate::config::origin::AdmittedByCors;
 use crate::context::input::Input;
 use crate::manage::{Endpoints, Manage};
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
 use crate::server::pipeline::Arrival;
+use crate::server::pipeline::cors::Grant;
 use crate::server::pipeline::headers::Present;
 use crate::server::stack::fallback::Unrouted;
 use crate::server::stack::handler::Handler;
@@ -225,6 +227,9 @@ impl Steps {
             Some(settings) if !is_management => Some(settings.grant(request.headers())),
             _ => None,
         };
+        if cors.as_ref().is_some_and(Grant::admits_credentials) {
+            request.extensions_mut().insert(AdmittedByCors);
+        }
 
         // The fallback travels with the request, because a layer may still rewrite the path to
         // that of a route.

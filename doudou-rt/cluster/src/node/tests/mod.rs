@@ -27,6 +27,7 @@ fn config(name: &str, seeds: &[String]) -> NodeConfig {
         fallback: ip,
         ip,
         port: 0,
+        expects_joins: false,
         published_port: None,
         weight_interval: None,
         snapshot: None,

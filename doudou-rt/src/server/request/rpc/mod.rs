@@ -121,8 +121,8 @@ impl Steps {
         let (head, ()) = copy.into_parts();
         let status = pages.refusal_status(&head, peer)?;
         Some(Problem::new(status.as_u16()).with_detail(
-            "reflection needs GDD_MANAGE_USER and GDD_MANAGE_PASS as Basic authorization; if they \
-             aren't set, only this machine may use it",
+            "reflection needs GDD_MANAGE_USER and GDD_MANAGE_PASS as Basic authorization; without \
+             them, only this machine may use it, in development",
         ))
     }
 }

@@ -8,6 +8,7 @@ mod conformance;
 mod contract;
 mod document;
 mod forms;
+mod guards;
 mod guide;
 mod habits;
 mod jackson;

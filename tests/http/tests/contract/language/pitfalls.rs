@@ -223,19 +223,19 @@ fn a_method_that_any_scoped_key_passes_gets_a_warning_unless_sessions_refuse_the
 }
 
 #[test]
-fn an_annotation_that_looks_like_a_guard_gets_a_warning() {
-    for (key, expected) in [("roles", "write `#[roles("), ("scope", "`#[scopes("), ("audit", "")] {
-        check(
-            "",
-            &format!(r#"#[annotation({key} = "A")] async fn a(&self) -> Result<()>;"#),
-            "",
-            expected,
-        );
+fn an_annotation_that_looks_like_a_guard_is_refused() {
+    for (attributes, expected) in [
+        (r#"#[annotation(roles = "A")]"#, "write `#[roles("),
+        (r#"#[annotation(scope = "A")]"#, "`#[scopes("),
+        (r#"#[annotation(audit = "A")]"#, ""),
+        (r#"#[security(bearer)] #[roles("A")] #[annotation(roles = "A")]"#, ""),
+    ] {
+        refuses("", &format!("{attributes} async fn a(&self) -> Result<()>;"), "", expected);
     }
 }
 
 #[test]
-fn a_flattened_option_in_a_request_gets_a_warning() {
+fn a_flattened_option_in_a_request_is_refused() {
     const TAKES: &str = "async fn post_a(&self, orders: Vec<Order>) -> Result<()>;";
     const FLAT: &str = "#[serde(flatten)] address: Option<Address>";
     for (method, field, expected) in [
@@ -246,7 +246,7 @@ fn a_flattened_option_in_a_request_gets_a_warning() {
         (TAKES, FLAT, "`address` becomes `None`"),
     ] {
         let items = format!("pub struct Order {{\n{field}\n}} pub struct Address {{ zip: u32 }}");
-        check("", method, &items, expected);
+        refuses("", method, &items, expected);
     }
 }
 
@@ -287,7 +287,7 @@ fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
     const HOOK: &str = "#[derive(Table)] pub struct Hook { secret: String }";
     const TWO: &str =
         "#[annotation(roles = \"A\")]\n#[post(\n\"/a\"\n)]\nasync fn a(&self) -> Result<Hook>;";
-    check("", &format!("// doudou: keep secret\n{TWO}"), HOOK, "keep annotation:roles`");
+    refuses("", &format!("// doudou: keep secret\n{TWO}"), HOOK, "keep annotation:roles`");
     refuses("", &format!("// doudou: keep annotation:roles\n{TWO}"), HOOK, "keep secret`");
     check("", &format!("// doudou: keep secret, annotation:roles\n{TWO}"), HOOK, "");
     assert_eq!(diagnose("", "", &format!("// doudou: keep\n{TWO}"), HOOK).iter().count(), 2);

@@ -94,6 +94,16 @@ async fn different_values_for_one_parameter_are_refused() {
 }
 
 #[tokio::test]
+async fn the_name_of_a_file_cannot_leave_its_folder() {
+    let client = doudou_rt::testing::client(WarnedServer::new(Defaults));
+    for name in ["..%2Fprivate", "%2Fetc%2Fpasswd", "a%2F..%2F..%2Fb", "..%5Cprivate"] {
+        let refusal = send(&client, &format!("/files/{name}"), "").await.unwrap_err();
+        assert_eq!(refusal.status().unwrap(), 400, "{name}");
+        send(&client, &format!("/links/{name}"), "").await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn only_a_probable_mistake_is_reported() {
     // With a single subscriber, the thread that first reaches an event decides for all threads.
     let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
@@ -127,7 +137,6 @@ async fn only_a_probable_mistake_is_reported() {
         ("/files/1..2", "", ""),
         ("/files/%2FYQ%3D%3D/owner", "", ""),
         ("/users/a%2F..%2Fb", "", ""),
-        ("/files/..%2Fprivate", "", "`get_file` accepted a leading slash or a `..` segment"),
     ] {
         for _ in 0..2 {
             send(&client, target, body).await.unwrap();

@@ -17,7 +17,7 @@ use doudou_test_support::orm::connect;
 use futures_util::StreamExt as _;
 use futures_util::future::LocalBoxFuture;
 
-use super::{ada, all_urls, client, sessions, with_tenants};
+use super::{ada, all_urls, sessions, with_tenants};
 use crate::warnings::logged_at;
 
 const HOUR: Duration = Duration::from_hours(1);
@@ -202,16 +202,13 @@ async fn a_tenant_still_manages_its_own_accounts_and_deleted_ones() {
 }
 
 #[tokio::test]
-async fn a_key_for_a_free_id_opens_no_later_account_of_another_tenant() {
+async fn a_free_id_gets_no_key() {
     let (urls, _guard) = all_urls().await;
     for url in urls {
         let pool = with_tenants(&url).await;
-        let own = sessions(&pool).within(&pool.tenant(1));
-        for (id, tenant, opens) in [(70, 1, true), (71, 2, false)] {
-            let key = own.create_key(id, "early", &[], HOUR).await.unwrap();
-            let insert = "INSERT INTO account (id, name, hash, org_id) VALUES (?, 'ada', '', ?)";
-            pool.all_tenants().execute(insert, (id, tenant)).await.unwrap();
-            assert_eq!(client(&pool).with_api_key(&key).get_news(None).await.is_ok(), opens);
+        for sessions in [sessions(&pool), sessions(&pool).within(&pool.tenant(1))] {
+            let refusal = sessions.create_key(70, "early", &[], HOUR).await.unwrap_err();
+            assert_eq!(refusal.status(), 404);
         }
     }
 }

@@ -23,6 +23,7 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         "conformance",
         "contract",
         "forms",
+        "guards",
         "jackson",
         "lenient",
         "lenient_texts",

@@ -59,6 +59,13 @@ pub trait Warned {
         Ok(())
     }
 
+    // doudou: keep file
+    #[get("/links/{file}")]
+    async fn get_link(&self, file: String) -> Result<()> {
+        drop(file);
+        Ok(())
+    }
+
     #[get("/files/all")]
     async fn get_files(&self) -> Result<()> {
         Ok(())

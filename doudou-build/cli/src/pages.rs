@@ -59,7 +59,7 @@ pub(crate) fn read(
                     // The message says all that there is to do.
                     Some(404) if problem["code"] == "unknown_request" => failure,
                     Some(401 | 403) => {
-                        failure.help("export the service's GDD_MANAGE_USER and GDD_MANAGE_PASS")
+                        failure.help("export the service's GDD_MANAGE_PASS, and its GDD_MANAGE_USER if it has one")
                     }
                     Some(_) => failure.help(format!("the service needs {needs}")),
                     None => failure.help("start the service, or give its address with --url"),

@@ -6,6 +6,7 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Config, Description, Problem, Response, Server, Service, config};
 
 use crate::outcome::{Context, Outcome, Result, failure};
+use crate::output;
 
 #[derive(Clone)]
 struct Seed;
@@ -27,7 +28,15 @@ impl Service for Seed {
 pub(crate) fn seed() -> Result<Outcome> {
     // `config::var` would ignore a malformed file, and with it the cluster's key.
     Config::from_env().context("can't start the seed")?;
-    let config = Config::from_lookup(setting).context("can't start the seed")?;
+    let mut config = Config::from_lookup(setting).context("can't start the seed")?;
+    if is_for_this_machine(&config) {
+        output::note(
+            "this seed answers only this machine; for others, set GDD_HOST=0.0.0.0, and give all \
+             nodes the same GDD_MEM_SECRET_KEY",
+        );
+        config.env = "dev".into();
+        config.host = "localhost".into();
+    }
     let runtime = tokio::runtime::Runtime::new().context("can't start the seed")?;
     // An empty name tells the server that a name in the service's `.env` is left out on purpose.
     let server = Server::new(Seed)
@@ -36,6 +45,13 @@ pub(crate) fn seed() -> Result<Outcome> {
     // Only the error's `Debug` form has its causes.
     runtime.block_on(server.run()).map_err(|error| failure!("the seed failed: {error:?}"))?;
     Ok(Outcome::Done)
+}
+
+/// Whether nothing says that the seed serves other machines. The command may be a release build,
+/// which the runtime wouldn't take for development.
+fn is_for_this_machine(config: &Config) -> bool {
+    let settings = [&*config.env, &config.host, &config.mem_host, config.mem_secret_key.expose()];
+    settings.iter().all(|value| value.is_empty()) && !config.mem_unencrypted
 }
 
 /// Looks up a setting. A `.env` file belongs to a service: the seed shares its cluster settings,

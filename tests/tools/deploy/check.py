@@ -135,6 +135,7 @@ class Scenario:
 
     @step
     def the_guide_deploys_two_services_that_call_each_other(self):
+        readers = []
         for command, shown in steps(blocks("deploying.md") + blocks("deploying.md", "Health checks and shutdown")):
             if command.startswith("curl"):
                 # The pods' addresses stand in for `kubectl port-forward`, which needs a real kubelet.
@@ -144,10 +145,15 @@ class Scenario:
             elif "port-forward" not in command:
                 output = shell(command, *shown)
                 assert not (command.startswith("doudou deploy") and "warning:" in output), output
+                readers += re.findall(r"The password of /go-doudou/: (.*)", output)
                 if command.startswith("doudou push"):
                     print(len(re.findall(r"Compiling \S+ v", output)), "crates compiled")
                     self.await_servers()
         self.runs("first")
+        for (name, port), reader in zip(PORTS.items(), readers, strict=True):
+            curl = f"curl -s -o /dev/null -w '%{{http_code}}' {self.kubelet.of(name)[0].address}:{port}/go-doudou/config"
+            shell(curl, "401")
+            shell(f'{curl} -u ":$({reader})"', "200")
         containers = [pod.container for pod in self.kubelet.pods.values()]
         [key] = {container.variables["GDD_MEM_SECRET_KEY"] for container in containers}
         assert len(key) == 44 and all(container.passes_health_check() for container in containers)
@@ -213,7 +219,7 @@ class Scenario:
         before = self.kubelet.of("stock")
         # The wait would outlast the check's deadline. Two failures must not hide the good release.
         for user in ["ada", "bob"]:
-            Path("orders/.env.prod").write_text(f"GDD_MANAGE_USER={user}\n")
+            Path("orders/.env.prod").write_text(f"GDD_MANAGE_USER={user}\nGDD_MANAGE_PASS=\n")
             shell("timeout 100 doudou deploy --all --timeout 1h", "GDD_MANAGE_PASS is empty", "doudou rollback --all", code=2)
         Path("orders/.env.prod").unlink()
         for release in ["second", "first"]:
@@ -258,7 +264,7 @@ class Scenario:
         assert len(many := paths()) == 52
 
         push("few", {"/a49": "u8", "/new": "u8"})
-        Path("stock/.env.prod").write_text("GDD_MANAGE_USER=ada\n")
+        Path("stock/.env.prod").write_text("GDD_MANAGE_USER=ada\nGDD_MANAGE_PASS=\n")
         shell("timeout 100 doudou deploy -p stock", "GDD_MANAGE_PASS is empty", code=2)
         assert paths() == {"/a49"}
         Path("stock/.env.prod").unlink()

@@ -2,6 +2,7 @@
 //!
 //! `settings` reads the files of a profile, and `service` derives what each service gets from them.
 
+mod access;
 mod compose;
 mod database;
 mod exposure;

@@ -1,9 +1,9 @@
 //! `doudou push`: builds and pushes images, then points the manifests to them.
 
-use super::database;
 use super::image::{self, Engine};
 use super::kubernetes::{self, gitops, manifest};
 use super::service::{self, Service, System};
+use super::{access, database};
 use crate::arguments::production::Push;
 use crate::outcome::{Result, failure};
 use crate::project::Workspace;
@@ -12,6 +12,7 @@ use crate::{files, output};
 pub(super) fn push(arguments: &Push) -> Result<()> {
     let workspace = Workspace::load()?;
     let system = System::of_scope(&workspace, &arguments.scope)?;
+    access::require_decided(&system)?;
     let Some(repo) = arguments.repo.as_deref().filter(|repo| !repo.is_empty()) else {
         image::build(&Engine::find(), &system, |_| arguments.platform.clone())?;
         output::note("not pushed: name a registry with -r");

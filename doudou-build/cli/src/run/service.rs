@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use doudou_rt::Config;
 use doudou_rt::config::Mode;
+use doudou_text::dotenv::is_development;
 use tempfile::TempDir;
 
 use super::cluster::Cluster;
@@ -87,8 +88,11 @@ struct Program {
 }
 
 impl Listener {
-    fn bind(host: &str, port: u16) -> Result<Self> {
-        let listener = port::listen(host, port)?;
+    /// Listens where the program would: a debug build in development takes loopback.
+    fn bind(config: &Config, port: u16, arguments: &Run) -> Result<Self> {
+        let is_development = config.env.is_empty() || is_development(&config.env);
+        let is_local_only = config.host.is_empty() && !arguments.release && is_development;
+        let listener = port::listen(if is_local_only { "127.0.0.1" } else { &config.host }, port)?;
         let port = listener.local_addr().context("can't read the port")?.port();
         Ok(Self { socket: Socket::new(listener), port })
     }
@@ -160,7 +164,7 @@ impl<'a> Service<'a> {
                 log_prefix: if arguments.all { Some(format!("{name:width$}")) } else { None },
                 replica,
                 name,
-                listener: Listener::bind(&config.host, port)?,
+                listener: Listener::bind(&config, port, arguments)?,
                 config,
                 home,
                 program: None,
@@ -295,7 +299,7 @@ impl<'a> Service<'a> {
     fn rebind(&self, config: &Config) -> Result<Option<Listener>> {
         let same_port = [self.config.port, self.listener.port].contains(&config.port);
         if !same_port && self.arguments.port.is_none() {
-            return Listener::bind(&config.host, config.port).map(Some);
+            return Listener::bind(config, config.port, self.arguments).map(Some);
         }
         if config.host != self.config.host {
             return Err(failure!("GDD_HOST can't change while the port is open")

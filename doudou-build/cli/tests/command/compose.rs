@@ -49,6 +49,17 @@ fn a_second_run_keeps_the_passwords_and_a_foreign_file() {
 }
 
 #[test]
+fn the_management_pages_get_a_password_unless_the_profile_decides() {
+    let folder = Folder::workspace(&["a", "b", "c"]);
+    folder.write("b/.env.compose.local", "GDD_MANAGE_PASS=own");
+    folder.write("c/.env.compose", "GDD_MANAGE_PORT=9090");
+    folder.expect(0, "doudou compose", &["The password of /go-doudou/ is in .compose/_manage.env"]);
+    assert_has(&folder.read(".compose/a.env"), &[&folder.read(".compose/_manage.env")]);
+    assert_has(&folder.read(".compose/b.env"), &["GDD_MANAGE_PASS=\"own\""]);
+    folder.run(1, "grep GDD_MANAGE_PASS .compose/c.env compose.yaml");
+}
+
+#[test]
 fn a_change_of_the_database_names_the_volume_with_the_old_rows() {
     let folder = Folder::project("shop");
     assert!(!folder.run(0, "doudou compose && doudou compose").contains("warning"));

@@ -45,6 +45,29 @@ fn a_deployment_names_its_database_and_refuses_two() {
 }
 
 #[test]
+fn the_management_pages_get_a_password_that_later_releases_keep() {
+    let folder = Folder::project("shop");
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://a");
+    let command =
+        "kubectl get secret shop -o go-template='{{.data.GDD_MANAGE_PASS | base64decode}}'";
+    let output = folder.run(0, &format!("{PUSH} && MISSING=secret doudou deploy"));
+    let first = last(&folder, "Secret");
+    let password = BASE64_STANDARD.decode(first["data"]["GDD_MANAGE_PASS"].as_str().unwrap());
+    let password = String::from_utf8(password.unwrap()).unwrap();
+    assert!(output.contains(command) && password.len() > 40 && !output.contains(&password));
+
+    exists(&folder, &first);
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://b");
+    assert!(!folder.run(0, "doudou deploy").contains("which your files lack"));
+    let expected = secret(&[("DATABASE_URL", "mysql://b"), ("GDD_MANAGE_PASS", &password)]);
+    assert_eq!(last(&folder, "Secret")["data"], expected);
+
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://b\nGDD_MANAGE_PASS=own");
+    assert!(!folder.run(0, "doudou deploy").contains(command));
+    assert_eq!(last(&folder, "Secret")["data"]["GDD_MANAGE_PASS"], BASE64_STANDARD.encode("own"));
+}
+
+#[test]
 fn only_the_files_of_the_profile_reach_a_pod() {
     let folder = Folder::project("shop");
     folder.write(".env.local", "DB_PREFIX=ada_\nGDD_MODE=micro\nGDD_MEM_SEED=a\nGDD_MANAGE_PASS=ada\nSTAFF_TOKEN=ada\nnot a setting");
@@ -248,6 +271,17 @@ fn a_callee_is_ready_before_its_caller_is_deployed() {
     let calls = folder.calls();
     let position = |part: &str| calls.iter().position(|call| call.contains(part)).unwrap();
     assert!(position("rollout status statefulset/stock") < position("front_statefulset.yaml"));
+
+    // The same holds for a callee with a workload of its own.
+    let generated = folder.read("stock/stock_statefulset.yaml");
+    let own = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: { name: stock }\n";
+    folder.write("stock/stock_statefulset.yaml", own);
+    folder.run(0, "doudou deploy --all");
+    let calls = folder.calls();
+    let applied =
+        |name: &str| calls.iter().position(|call| call.contains("apply") && call.contains(name));
+    assert!(applied("stock_statefulset").unwrap() < applied("front_statefulset").unwrap());
+    folder.write("stock/stock_statefulset.yaml", &generated);
 
     exists(&folder, &last(&folder, "StatefulSet"));
     folder.expect(

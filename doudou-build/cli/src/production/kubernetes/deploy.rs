@@ -1,6 +1,6 @@
 //! `doudou deploy`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::choice::{self, Choice};
 use super::identity::{Identities, Rotation};
@@ -13,9 +13,16 @@ use super::{documents, gossip, order, routes, switch};
 use crate::arguments::production::{Deploy, ManifestChoice};
 use crate::gateway::Table;
 use crate::outcome::{Result, failure};
-use crate::production::database;
 use crate::production::service::{self, Kind, Service, System};
+use crate::production::{access, database};
 use crate::{files, output, tools};
+
+/// The part of a deployment that concerns one service.
+enum Work {
+    Release(Box<Release>),
+    /// A manifest without a deployment or a stateful set, which is applied as it is.
+    File(PathBuf, Kubectl),
+}
 
 pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let timeout = rollout::timeout(&arguments.wait)?;
@@ -25,6 +32,10 @@ pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&rollback_command));
     choice::with(&arguments.manifest, |choice| match choice {
         Choice::Services(system, services) => {
+            // The running image doesn't depend on the source.
+            if !arguments.keep_image {
+                access::require_decided(system)?;
+            }
             let keys = Identities::plan(system, Rotation::Keep)?;
             if !arguments.new_keys {
                 return apply_services(arguments, at, system, services, keys, &wait);
@@ -54,9 +65,7 @@ fn apply_services<'a>(
     keys: Identities<'_, '_>,
     wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
 ) -> Result<()> {
-    let mut releases = Vec::new();
-    // The manifests without a deployment or a stateful set, which are applied as they are.
-    let mut plain_files = Vec::new();
+    let mut works = Vec::new();
     let table = crate::production::routes::table(system)?;
     for &(service, kind) in services {
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
@@ -68,34 +77,35 @@ fn apply_services<'a>(
                 ));
             }
             let kubectl = Kubectl::new(&service.settings.destination);
-            plain_files.push((kind.path(service.package), kubectl));
+            works.push((service, Work::File(kind.path(service.package), kubectl)));
             continue;
         };
         let release = prepare_release(arguments, system, &table, service, kind, manifest)?;
-        releases.push((service, release));
+        works.push((service, Work::Release(Box::new(release))));
     }
     gossip::warn(system, services)?;
     gossip::warn_of_lost_key(system, services)?;
 
     let versions = keys.save()?;
-    for (service, release) in &mut releases {
-        if let Some(version) = versions.get(&service.name) {
+    for (service, work) in &mut works {
+        if let (Work::Release(release), Some(version)) = (work, versions.get(&service.name)) {
             release.use_keys(service, version);
         }
     }
 
     let mut rollouts = Vec::new();
-    for group in order::callees_first(releases) {
-        // The previous group must be ready first. The last one is awaited with the plain files.
+    for group in order::callees_first(works) {
+        // The previous group must be ready first.
         wait(std::mem::take(&mut rollouts))?;
-        for release in group {
-            release.manifest.own_kubectl().create_namespace()?;
-            rollouts.extend(release.apply(at)?);
+        for work in group {
+            rollouts.extend(match work {
+                Work::Release(release) => {
+                    release.manifest.own_kubectl().create_namespace()?;
+                    release.apply(at)?
+                }
+                Work::File(path, kubectl) => apply_file(&path, &kubectl)?,
+            });
         }
-    }
-    // Only releases are ordered by their calls. A callee with a plain file follows its callers.
-    for (path, kubectl) in plain_files {
-        rollouts.extend(apply_file(&path, &kubectl)?);
     }
     wait(rollouts)
 }

@@ -25,6 +25,7 @@ const FLUX_PRUNE: &str = "kustomize.toolkit.fluxcd.io/prune";
 pub(in crate::production) fn manifests(arguments: &Manifests) -> Result<()> {
     let workspace = Workspace::load()?;
     let system = System::of_scope(&workspace, &arguments.scope)?;
+    crate::production::access::require_decided(&system)?;
     let table = crate::production::routes::table(&system)?;
     system.chosen().try_for_each(|service| write(&system, &table, service))
 }

@@ -108,13 +108,17 @@ fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
             keys.push((key, &*node.name));
         }
     }
-    let plain =
-        output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|(_, name)| name));
+    let is_meant = |name: &str| {
+        nodes.iter().any(|node| node.name == name && node.settings.config.mem_unencrypted)
+    };
+    let plain = keys.iter().filter(|(key, name)| *key == Key::None && !is_meant(name));
+    let plain = output::list(plain.map(|(_, name)| name));
     if !plain.is_empty() {
         output::warning(format_args!(
-            "the gossip of {plain} is not encrypted: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \
+            "the gossip of {plain} is not encrypted, so the new pods won't start: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \
              first in `envFrom` of each stateful set, and deploy all of them. To lose no call, first \
-             deploy {GOSSIP_KEY} as `none,KEY` and then as `KEY,none`"
+             deploy {GOSSIP_KEY} as `none,KEY` and then as `KEY,none`. In a trusted network, set \
+             GDD_MEM_UNENCRYPTED=on instead"
         ));
     }
     if let Some(groups) = groups(keys.into_iter()) {

@@ -10,7 +10,7 @@ use super::manifest::GOSSIP_SECRET;
 use super::profile::{self, Adapted};
 use super::rollout::Rollout;
 use super::secret::{self, Secret};
-use super::variables::check_secret;
+use super::variables::{check_secret, provide_password};
 use super::workload::{self, Live};
 use super::{gossip, identity, template};
 use crate::outcome::{Result, failure};
@@ -57,6 +57,7 @@ impl Release {
                 planned.values.clone_from(&unpublished.values);
             }
             planned.merge(&kubectl, &service.settings)?;
+            provide_password(service, &mut planned, &container, &kubectl)?;
             check_secret(service, &planned, &container, &variables)?;
             secret = Some(planned);
         } else if let Some(entry) = service.settings.secret.values().next() {

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::documents::{SERVICE, text};
 use super::kubectl::{Kubectl, Lookup, is_refusal};
 use crate::outcome::{Result, failure};
+use crate::production::access::MANAGE_PASSWORD;
 use crate::production::service::Variables;
 use crate::production::settings::{self, Settings};
 use crate::{output, random};
@@ -83,7 +84,9 @@ impl Secret {
             return Ok(());
         }
         settings.check_secret()?;
-        let kept = output::list(merged.keys().filter(|name| !entries.contains_key(*name)));
+        // The files need not have a password that this command has generated.
+        let is_lacking = |name: &&String| !entries.contains_key(*name) && *name != MANAGE_PASSWORD;
+        let kept = output::list(merged.keys().filter(is_lacking));
         if !kept.is_empty() && !entries.is_empty() {
             output::note(format_args!(
                 "the secret `{name}` keeps {kept}, which your files lack; an empty value removes a name"

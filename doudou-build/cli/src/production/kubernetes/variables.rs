@@ -3,17 +3,42 @@
 use serde_json::Value;
 
 use super::documents::{items, text};
+use super::kubectl::Kubectl;
 use super::manifest::{self, GOSSIP_SECRET};
 use super::secret::Secret;
 use crate::outcome::{Result, failure};
+use crate::production::access::{MANAGE_PASSWORD, lacks_password};
 use crate::production::database;
 use crate::production::service::{Kind, Service, System, Variables};
 use crate::production::settings::{self, Settings};
-use crate::{files, output};
+use crate::{files, output, random};
 
 /// Returns the entry of a variable in a container's `env`.
 fn env_entry<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
     items(&container["env"]).filter(|variable| variable["name"] == name).last()
+}
+
+/// Plans a password for the management pages, unless something else may provide one. Says how to
+/// read it.
+pub(super) fn provide_password(
+    service: &Service<'_>,
+    secret: &mut Secret,
+    container: &Value,
+    kubectl: &Kubectl,
+) -> Result<()> {
+    let may_change = secret.is_managed() || secret.is_missing();
+    let may_have_own =
+        has_other_sources(service, container) || env_entry(container, MANAGE_PASSWORD).is_some();
+    if !may_change || may_have_own || !lacks_password(service) {
+        return Ok(());
+    }
+    if !secret.values.contains_key(MANAGE_PASSWORD) {
+        secret.values.insert(MANAGE_PASSWORD.to_owned(), random::password()?);
+    }
+    let template = format!("'{{{{.data.{MANAGE_PASSWORD} | base64decode}}}}'");
+    let command = kubectl.advice(&format!("get secret {} -o go-template={template}", secret.name));
+    output::line(format_args!("  The password of /go-doudou/: {command}"));
+    Ok(())
 }
 
 /// Refuses to start a service without its database, and names what else its pods will lack.

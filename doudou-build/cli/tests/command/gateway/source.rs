@@ -104,6 +104,25 @@ fn the_document_and_the_client_have_each_public_type_once() {
 }
 
 #[test]
+fn equal_enums_keep_the_codes_of_their_services() {
+    let folder = workspace("");
+    for (package, code) in [("people", 1001), ("wares", 2001)] {
+        let source = format!(
+            r#"#[doudou_rt::service]
+            #[envelope(keys(code = "code", message = "msg", data = "data"), success(code = 0, message = "ok"))]
+            pub trait Api{code} {{ #[expose] async fn get_{package}(&self) -> Result<u8, ApiError>; }}
+            #[derive(doudou_rt::Problem)] pub enum ApiError {{ #[status(404, code = {code})] NotFound }}"#
+        );
+        folder.write(&format!("{package}/src/svc.rs"), &source);
+    }
+    for format in ["openapi", "typescript"] {
+        let output =
+            folder.run(0, &format!("doudou routes --format {format}")).replace("Api1001", "");
+        assert_has(&output.replace("Api2001", ""), &["1001", "2001"]);
+    }
+}
+
+#[test]
 fn merging_changes_no_operation() {
     let folder = workspace("");
     let source = repository().join("tests/http/cases/kitchen_sink");

@@ -450,16 +450,18 @@ fn other_formats_get_a_hint() {
 }
 
 #[test]
-fn scopes_that_every_caller_needs_are_checked() {
+fn the_scopes_of_one_alternative_are_checked() {
     for (security, expected, is_exact) in [
         ("[{token: [read, write]}]", Some(r#"#[scopes("read", "write")]"#), true),
         ("[{token: []}]\n      x-scopes: [read]", Some(r#"#[scopes("read")]"#), true),
-        ("[{token: [read, a]}, {token: [b, read]}]", Some(r#"#[scopes("read")]"#), false),
+        ("[{token: [read, a]}, {token: [b, read]}]", Some(r#"#[scopes("a", "read")]"#), false),
+        ("[{token: [admin]}, {token: [write]}]", Some(r#"#[scopes("admin")]"#), false),
+        ("[{token: [read, write]}, {token: [read]}]", Some(r#"#[scopes("read")]"#), false),
         ("[{token: [read, two words]}]", Some(r#"#[scopes("read")]"#), false),
         ("[{token: [read]}, {}]", None, false),
     ] {
         let folder = with_document(&LIBRARY.replace("[{token: []}]", security));
-        folder.expect(0, "doudou new shelf --from api.yaml", &["\n0 breaking changes"]);
+        folder.expect(0, "doudou new shelf --from api.yaml", &["breaking change"]);
         let code = folder.read("shelf/src/svc.rs");
         let found = code.lines().map(str::trim).find(|line| line.starts_with("#[scopes"));
         assert_eq!(found, expected, "{security}");

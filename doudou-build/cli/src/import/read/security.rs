@@ -57,7 +57,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Requires the scopes that all alternatives share. `#[scopes]` can't express the others.
+    /// Requires the scopes of the alternative with the fewest, because `#[scopes]` has no "or". An
+    /// alternative without scopes, such as an API key, doesn't lift those of the others.
     fn scopes(&mut self, operation: &Operation<'_>, alternatives: &[Value], method: &mut Method) {
         let lists: Vec<_> = alternatives
             .iter()
@@ -67,16 +68,23 @@ impl Reader<'_> {
                 lists.flat_map(items).map(text).collect::<BTreeSet<_>>()
             })
             .collect();
-        let mut shared = lists.first().cloned().unwrap_or_default();
-        shared.retain(|scope| is_scope(scope) && lists.iter().all(|list| list.contains(scope)));
-        if !shared.is_empty() {
-            let scopes = output::list(shared.iter().map(|scope| format!("{scope:?}")));
+        let is_anonymous = method.security.iter().any(|scheme| scheme == "none");
+        let stated = lists.iter().filter(|list| !list.is_empty() && !is_anonymous);
+        let mut required = stated.min_by_key(|list| list.len()).cloned().unwrap_or_default();
+        required.retain(|scope| is_scope(scope));
+        if !required.is_empty() {
+            let scopes = output::list(required.iter().map(|scope| format!("{scope:?}")));
             method.attributes.push(format!("scopes({scopes})"));
+        }
+        if self.is_service() && lists.iter().any(|list| !list.is_superset(&required)) {
+            let note = "every caller needs the OAuth scopes of one alternative; to admit the others, \
+                grant these in `has_scope`";
+            self.note(&operation.site, note);
         }
         for list in lists.iter().filter(|list| !list.is_empty()) {
             let scopes = output::list(list.iter().map(|scope| format!("`{scope}`")));
             method.docs = paragraphs([&*method.docs, &format!("Scopes: {scopes}.")]);
-            if *list != shared {
+            if *list != required && list.is_superset(&required) {
                 self.unchecked(
                     &operation.site,
                     "OAuth scopes that only some alternatives need, or that aren't one word",

@@ -31,6 +31,7 @@ pub mod topology;
 mod variables;
 #[cfg(feature = "network")]
 mod zone;
+mod zone_mismatch;
 #[cfg(not(feature = "network"))]
 mod zoneless;
 
@@ -45,5 +46,6 @@ pub use target::Target;
 pub use variables::{Chosen, Lookup, Variable};
 #[cfg(feature = "network")]
 pub use zone::Zone;
+pub use zone_mismatch::ZoneMismatch;
 #[cfg(not(feature = "network"))]
 pub use zoneless::Zone;

@@ -5,7 +5,7 @@
 use jiff::Timestamp;
 
 use crate::zone::offset_text;
-use crate::{Declaration, Zone};
+use crate::{Declaration, Zone, ZoneMismatch};
 
 /// A regular expression for the names of the columns that record a write, and so hold no future time.
 pub(crate) const STAMPS: &str = "^(gmt_)?(creat|updat|modif|insert)";
@@ -26,11 +26,13 @@ pub(crate) struct Mismatch<'a> {
     signs: Vec<String>,
     /// The advice, as whole sentences.
     cures: Vec<String>,
+    /// Whether stored rows are among the signs.
+    is_in_rows: bool,
 }
 
 impl<'a> Mismatch<'a> {
     pub(crate) fn new(zone: &'a Zone, declaration: &'a Declaration) -> Self {
-        Self { zone, declaration, signs: Vec::new(), cures: Vec::new() }
+        Self { zone, declaration, signs: Vec::new(), cures: Vec::new(), is_in_rows: false }
     }
 
     /// Adds a clause that states a fact, and the sentences that cure it.
@@ -48,6 +50,7 @@ impl<'a> Mismatch<'a> {
             .find_map(|(column, minutes)| Some((column, self.seconds_ahead(now, minutes)?)));
         let Some((column, seconds)) = first_in_future else { return };
 
+        self.is_in_rows = true;
         let signed_hours = offset_text(seconds);
         let hours = &signed_hours[1..];
         self.signs.push(format!("the newest time in `{column}` is {hours} hours in the future"));
@@ -95,10 +98,10 @@ impl<'a> Mismatch<'a> {
         self.signs.is_empty()
     }
 
-    /// Returns the warning. `columns` have times without a zone, the most affected first.
-    pub(crate) fn text(&self, columns: &[String]) -> String {
+    /// Returns the report. `columns` have times without a zone, the most affected first.
+    pub(crate) fn report(&self, columns: &[String], is_declared: bool) -> ZoneMismatch {
         let affected = list_columns(columns);
-        format!(
+        let text = format!(
             "{}, but the time zone is {}. This affects {affected}. {} If the set-up is deliberate, \
              set DB_TIME_ZONE_CONFIRMED={}. Before you change a zone, read \
              docs/reference/time-zones.md#change-the-zone",
@@ -106,7 +109,8 @@ impl<'a> Mismatch<'a> {
             self.declaration.describe(self.zone),
             self.cures.join(" "),
             self.zone.setting()
-        )
+        );
+        ZoneMismatch { text, needs_declaration: self.is_in_rows && !is_declared }
     }
 }
 

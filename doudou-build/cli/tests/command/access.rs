@@ -1,5 +1,6 @@
 //! The commands that show a reviewer who can call what.
 
+use crate::kubernetes::PUSH;
 use crate::support::{Folder, assert_has, repository};
 
 const COMMIT: &str =
@@ -106,10 +107,13 @@ fn diff_names_each_method_that_admits_more_callers() {
 }
 
 #[test]
-fn crud_says_which_callers_get_all_rows() {
+fn the_methods_of_crud_reach_no_deployment_until_their_access_is_decided() {
+    const UNDECIDED: &str = "`list_note` of office has `#[undecided_access]`";
     for (attributes, expected) in [
-        ("", "all rows, for any caller"),
-        ("#[security(none | bearer)]", "all rows, for any caller"),
+        ("", "say who may call it"),
+        ("#[security(none)]", "say who may call it"),
+        ("#[undecided_access] #[security(none)]", "say who may call it"),
+        ("#[security(none | bearer)]", "say who may call it"),
         ("#[security(bearer)]", "every authenticated caller"),
         (r#"#[security(bearer)] #[scopes("a")]"#, "every authenticated caller"),
         (r#"#[security(bearer)] #[roles("ADMIN")]"#, ""),
@@ -118,10 +122,23 @@ fn crud_says_which_callers_get_all_rows() {
         let table = "#[derive(doudou_rt::Table)]\npub struct Note {\n    #[dd(pk, auto)]\n    pub id: u64,\n    pub text: String,\n}\n";
         folder.write("src/domain/mod.rs", &(folder.read("src/domain/mod.rs") + table));
         folder.replace("src/svc.rs", "pub trait", &format!("{attributes}\npub trait"));
+        folder.run(0, PUSH);
         let output = folder.run(0, "doudou crud note");
         assert!(
             output.contains(expected) && output.contains("all rows") != expected.is_empty(),
             "{output}"
         );
+        if !expected.is_empty() {
+            folder.calls();
+            for command in [PUSH, "doudou deploy", "doudou manifests", "doudou compose"] {
+                folder.expect(2, command, &[UNDECIDED, "#[roles("]);
+            }
+            assert!(!folder.calls().concat().contains("build"));
+            folder.write(".env.test", "");
+            folder.run(0, "doudou compose --env test && doudou deploy --keep-image");
+            folder
+                .write("src/svc.rs", &folder.read("src/svc.rs").replace("#[undecided_access]", ""));
+        }
+        folder.run(0, "doudou deploy");
     }
 }

@@ -99,7 +99,12 @@ fn becomes_a_service(server: &'static TestServer) {
          tags json DEFAULT ('[]'), is_del bit(1) NOT NULL DEFAULT b'1', \
          deleted_on int unsigned DEFAULT 0, modified_on int unsigned DEFAULT 0); \
          INSERT INTO t_dept (id, tenant_id, is_del) VALUES (1, 1, 1), (2, 2, 1), (3, 1, 0)");
-    folder.expect(0, "doudou crud dept", &["`tenant_id` may hold the tenant in `t_dept`"]);
+    folder.expect(0, "doudou crud dept", &["`t_dept.tenant_id` may hold the tenant"]);
+    sql(
+        "CREATE TABLE t_item (shop varchar(9), code varbinary(4), stock int NOT NULL, version int, \
+         PRIMARY KEY (shop, code)) ENGINE MyISAM; INSERT INTO t_item VALUES ('a', 'x', 5, NULL), ('b', 'x', 5, NULL)",
+    );
+    folder.expect(0, "doudou crud item", &["Version `t_item.version`"]);
     folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),
@@ -108,7 +113,7 @@ fn becomes_a_service(server: &'static TestServer) {
     // The manual creates this private key.
     folder.run(0, "git check-ignore localhost.key");
     let output = folder.run(0, "cargo fmt --check && cargo test --test api");
-    assert!(output.contains("7 passed") && !output.contains("warning: `crm`"), "{output}");
+    assert!(output.contains("8 passed") && !output.contains("warning: `crm`"), "{output}");
 
     // The start then shows that the zero date is the only difference between tables and structs.
     let sync = r#"println!("{:?}", db.sync(crm::dao::TABLES).await.unwrap_err().to_string()); //"#;
@@ -120,6 +125,13 @@ fn becomes_a_service(server: &'static TestServer) {
         "{differences}"
     );
     let api = Api::of(&folder, &mut running);
+    api.check(&[
+        ("PUT", "/item/a/eA==", r#"{"stock": 4, "version": null}"#, 200, r#""version":1"#),
+        ("PUT", "/item/a/eA==", r#"{"stock": 9, "version": null}"#, 409, "Outdated"),
+        ("PUT", "/item/a/eA==", r#"{"stock": 3, "version": 1}"#, 200, r#""stock":3,"version":2"#),
+        ("PUT", "/item/c/eA==", r#"{"stock": 3, "version": 1}"#, 404, ""),
+        ("GET", "/item/b/eA==", "", 200, r#""stock":5,"version":null"#),
+    ]);
     api.check(&[
         (
             "GET",
@@ -250,8 +262,54 @@ fn generated_types_hide_passwords_and_require_whole_updates() {
 }
 
 #[test]
+fn a_guessed_secret_is_omitted_unless_it_is_a_key_or_the_user_serves_it() {
+    let mut folder = with_sqlite_file(
+        "CREATE TABLE app (app_key TEXT PRIMARY KEY, credential TEXT, pin INT);
+         CREATE TABLE device (id INTEGER PRIMARY KEY, app_key TEXT REFERENCES app, authpass BLOB);",
+    );
+    let omitted = "responses omit `app.credential`, `device.authpass`: if it is no secret";
+    folder.expect(0, "doudou new shop --database *.db", &[omitted]);
+    folder.enter("shop");
+    folder.replace("src/domain/app.rs", "#[serde(skip)]", "// doudou: keep all");
+    let output = folder.run(0, "doudou generate --check");
+    assert!(!output.contains("warning"), "{output}");
+}
+
+#[test]
+fn the_findings_in_many_tables_fit_on_a_screen() {
+    let table = |number| {
+        // Nothing shows the live value of the last tables' flag.
+        let default = if number < 130 { "DEFAULT 0" } else { "" };
+        format!(
+            "CREATE TABLE t{number} (id INTEGER PRIMARY KEY, create_by TEXT, update_by TEXT, api_token TEXT, \
+             tenant_id INT, version INT, create_time DATETIME, del_flag INT {default});"
+        )
+    };
+    let folder = with_sqlite_file(&(0..140).map(table).collect::<String>());
+    let output = folder.run(0, "doudou new shop --database *.db 2>&1");
+    assert!(output.lines().count() <= 24 && output.len() < 3000, "{output}");
+    assert!(output.find("--live").unwrap() < output.find("warning:").unwrap(), "{output}");
+    assert_has(&output, &["and 7 more", "and 257 more", "TABLES.md has the full lists"]);
+    assert_has(&folder.read("shop/TABLES.md"), &["`t139`", "`t129.api_token`"]);
+}
+
+#[test]
+fn crud_marks_the_soft_delete_of_a_table_that_has_its_methods() {
+    let mut folder = with_sqlite_file(
+        "CREATE TABLE orders (id INTEGER PRIMARY KEY, item TEXT, state INT NOT NULL DEFAULT 0)",
+    );
+    folder.expect(0, "doudou new shop --database *.db", &["DELETE is permanent in `orders`"]);
+    folder.enter("shop");
+    let command = "doudou crud orders --deleted state=2 --live state=0";
+    folder.expect(0, command, &["Soft delete `orders.state`", "can still set `orders.state`"]);
+    assert_has(&folder.read("src/domain/orders.rs"), &["#[dd(deleted = 2"]);
+}
+
+#[test]
 fn a_sqlite_file_becomes_a_service() {
-    let mut folder = with_sqlite_file(BLOG);
+    let stock = "CREATE TABLE stock (id INTEGER PRIMARY KEY, n INT NOT NULL, version INT, \
+        lock_version INT NOT NULL DEFAULT 0); INSERT INTO stock (n) VALUES (5);";
+    let mut folder = with_sqlite_file(&format!("{BLOG}{stock}"));
     let checksum = folder.run(0, "cksum *.db");
     folder.expect(2, "doudou new blog --database 'sqlite:a.db?mode=rwc'", &["no SQLite file"]);
     folder.run(0, "doudou new part --database *.db --tables post");
@@ -259,7 +317,7 @@ fn a_sqlite_file_becomes_a_service() {
     folder.expect(
         0,
         "doudou new blog --database \"sqlite://it's 1%25.db\"",
-        &["Found 6 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
+        &["Found 7 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
     );
     folder.enter("blog");
     // This feature has no effect on SQLite, and lets the project share the build of the others.
@@ -272,7 +330,7 @@ fn a_sqlite_file_becomes_a_service() {
         }"#;
     folder.write("tests/api.rs", &(folder.read("tests/api.rs") + test));
     let output = folder.run(0, "cargo test --test api");
-    assert!(output.contains("5 passed") && !output.contains("warning: `blog`"), "{output}");
+    assert!(output.contains("6 passed") && !output.contains("warning: `blog`"), "{output}");
 
     let mut running = folder.start("doudou run --once --port 0");
     let api = Api::of(&folder, &mut running);
@@ -305,7 +363,20 @@ fn a_sqlite_file_becomes_a_service() {
         // The soft-deleted row keeps its key.
         ("POST", "/post", r#"{"author": 1, "slug": "a/b"}"#, 409, ""),
         ("POST", "/own", r#"{"price": "7.5"}"#, 201, r#"{"id":1,"price":"7.50"}"#),
+        (
+            "PUT",
+            "/stock/1",
+            r#"{"n": 4, "version": 7, "lock_version": 0}"#,
+            200,
+            r#"7,"lock_version":1"#,
+        ),
+        ("PUT", "/stock/1", r#"{"n": 9, "version": 7, "lock_version": 0}"#, 409, "Outdated"),
+        ("PUT", "/stock/1", r#"{"n": 9, "version": 7}"#, 400, "lock_version"),
+        ("GET", "/stock/1", "", 200, r#""n":4"#),
     ]);
+    drop(running);
+    let start = "GDD_ENV=prod DATABASE_URL=sqlite::memory: cargo run --quiet";
+    folder.expect(1, start, &["`list_author` has `#[undecided_access]`"]);
 }
 
 #[test]
@@ -337,8 +408,9 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
                     .map(str::to_owned),
             )
         };
-        let (output, zone) = new("", "none", "", "");
-        assert!(output.contains("`pet.created_at` is 0") && zone.is_none(), "{output}");
+        let undeclared = format!("doudou new none --database '{}'", database.url);
+        folder.expect(2, &undeclared, &["`pet.created_at` is 0", "DB_TIME_ZONE"]);
+        assert!(!folder.has("none"));
         let (output, zone) = new("export TZ=CST-8;", "local", "", "--local-time");
         assert!(output.contains("local time of +08:00") && zone.unwrap() == "+08:00", "{output}");
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");

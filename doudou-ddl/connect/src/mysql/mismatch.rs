@@ -8,9 +8,9 @@ use doudou_model::mysql::sql::{identifier, string};
 use super::ConnectOptions;
 use super::batch::{Batcher, Row};
 use super::zone::{Clock, offsets};
-use crate::Zone;
 use crate::mismatch::{Mismatch, STAMPS};
 use crate::zone::{UNKNOWN_NAME, coming_year, offset_text, offsets_text};
+use crate::{Zone, ZoneMismatch};
 
 /// The side effect of another zone for the sessions.
 const MOVES: &str = "which moves the times that they have written into `timestamp` columns";
@@ -24,7 +24,7 @@ pub async fn zone_mismatch(
     clock: Option<&Clock>,
     usual_zone: &str,
     options: &ConnectOptions,
-) -> Option<String> {
+) -> Option<ZoneMismatch> {
     let zone = &options.time_zone().cloned().unwrap_or(Zone::UTC);
     if options.declaration.confirms(zone) {
         return None;
@@ -54,7 +54,7 @@ pub async fn zone_mismatch(
     if mismatch.is_empty() {
         return None;
     }
-    Some(mismatch.text(&time_columns(batcher).await))
+    Some(mismatch.report(&time_columns(batcher).await, options.time_zone().is_some()))
 }
 
 /// Returns a zone as the percent-encoded value of `time_zone` in a URL.

@@ -4,8 +4,8 @@ use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 use super::Options;
 use super::zone::rules;
-use crate::Zone;
 use crate::mismatch::{Mismatch, STAMPS};
+use crate::{Zone, ZoneMismatch};
 
 /// A query for the time zone of the role or the database, which other clients get by default.
 const SET_ZONE: &str = "\
@@ -35,15 +35,19 @@ const TIME_COLUMNS: &str = "\
 
 /// Returns a warning if the sessions of other programs or the newest rows contradict the zone,
 /// unless the zone is confirmed. A failed query doesn't count as a contradiction.
-pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> Option<String> {
+pub async fn zone_mismatch(
+    connection: &mut PgConnection,
+    options: &Options,
+) -> Option<ZoneMismatch> {
     let zone = &match &options.time_zone {
         None => Zone::UTC,
         Some(name) if let Some(zone) = rules(name) => zone,
         Some(name) => {
-            return Some(format!(
+            let text = format!(
                 "the rules of `TimeZone={name}` are unknown, so a `DateTime` in a `timestamp` column \
                  is in UTC; write a name such as Europe/Berlin"
-            ));
+            );
+            return Some(ZoneMismatch { text, needs_declaration: false });
         }
     };
     if options.declaration.confirms(zone) {
@@ -79,7 +83,7 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
     if options.time_zone.is_some() && columns.is_empty() {
         return None;
     }
-    Some(mismatch.text(&columns))
+    Some(mismatch.report(&columns, options.time_zone.is_some()))
 }
 
 /// Returns the first value of a query, or `None` if it fails, has no row, or gives `NULL`.

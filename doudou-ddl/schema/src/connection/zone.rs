@@ -5,7 +5,7 @@ use super::Connection;
 impl Connection {
     /// Returns a warning if the clock of other sessions or the newest rows contradict the time zone.
     #[doc(hidden)]
-    pub async fn zone_mismatch(&mut self) -> Option<String> {
+    pub async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
         match self {
             #[cfg(feature = "mysql")]
             Self::MySql(own) => own.zone_mismatch().await,

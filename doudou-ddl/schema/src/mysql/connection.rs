@@ -192,7 +192,7 @@ impl Connection {
         script::write(&self.0, plan, show)
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
         self.0.zone_mismatch().await
     }
 

@@ -91,7 +91,7 @@ impl Connection {
         }
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
         postgres::zone_mismatch(&mut self.session.connection, &self.options).await
     }
 

@@ -42,6 +42,22 @@ async fn a_start_with_other_offsets_is_refused() {
 }
 
 #[tokio::test]
+async fn a_first_start_beside_rows_in_the_future_needs_a_zone() {
+    let (urls, _guard) = servers().await;
+    for url in urls {
+        let other_program = super::in_zone(&url, "+08:00").await;
+        let write =
+            async || other_program.insert(super::at(super::utc("2026-01-05T00:00:00"))).await;
+        write().await.unwrap();
+        fails!(start(&url, "shop", &[]), Error::Config(_), "hours in the future");
+        start(&url, "billing", &[("DB_TIME_ZONE", "+08:00")]).await.unwrap();
+        start(&url, "shop", &[("DB_TIME_ZONE_CONFIRMED", "UTC")]).await.unwrap();
+        // One odd row must not stop a restart.
+        start(&url, "shop", &[]).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn the_zone_of_another_service_only_warns() {
     let (urls, _guard) = servers().await;
     // A warning is logged once, so each server gets its own.

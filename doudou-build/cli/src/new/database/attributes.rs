@@ -5,6 +5,7 @@ use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, Item, ItemEnum, ItemStruct};
 
+use super::findings;
 use super::resource::{Field, base64_attribute};
 use crate::link::tokens::mentions;
 use crate::output;
@@ -101,7 +102,7 @@ fn struct_attributes(item: &ItemStruct, fields: &[Field], case: Option<&str>) ->
         };
         if field.is_secret {
             insertions.push(above(&start, "#[serde(skip)]"));
-            output::note(format!(
+            findings::note(format!(
                 "responses omit {}: if it is no secret, replace its \
                  `#[serde(skip)]` with `// doudou: keep all`",
                 field.place

@@ -92,6 +92,8 @@ pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout)
     }
 
     // `doudou crud` fills the same templates with the names of an existing project.
+    let has_versions = resources.iter().any(Resource::can_be_outdated);
+    let outdated = if has_versions { outdated_variant(None) } else { String::new() };
     let shared = [
         ("App", "App"),
         ("Error", "ApiError"),
@@ -100,6 +102,7 @@ pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout)
         ("case", ""),
         ("db", "db"),
         ("ignore", ""),
+        ("outdated", &outdated),
         ("page", "page"),
         ("svc", "crate::svc"),
     ];
@@ -222,6 +225,8 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
             ("parameters", &key.parameters),
             ("key", &key.of_parameters),
             ("key_of_row", &key.of_row),
+            ("key_copies", &key.copies),
+            ("unchanged", &unchanged(resource, &key)),
             ("filter_fields", &query.fields),
             ("filters", &query.filters),
             ("order_names", &query.order_names),
@@ -257,6 +262,10 @@ struct KeyCode {
     of_parameters: String,
     /// The arguments for these parameters, taken from a variable `row`.
     of_row: String,
+    /// The arguments for these parameters, which leave them usable.
+    copies: String,
+    /// A condition for each column, built from these parameters.
+    conditions: Vec<String>,
 }
 
 impl KeyCode {
@@ -264,11 +273,18 @@ impl KeyCode {
         let mut path = String::new();
         let mut parameters = Vec::new();
         let mut values = Vec::new();
+        let mut copies = Vec::new();
+        let mut conditions = Vec::new();
         for (index, field) in resource.key.iter().enumerate() {
             let name = key_parameter_name(field, index);
             path += &format!("/{{{name}}}");
             parameters.push(format!("{name}: {}", field.parameter_type()));
-            values.push(if field.is_binary() { format!("{name}.to_vec()") } else { name });
+            let is_owned =
+                field.is_binary() || matches!(field.column.ty, Type::Text | Type::Native);
+            copies.push(if is_owned { format!("{name}.clone()") } else { name.clone() });
+            let value = if field.is_binary() { format!("{name}.to_vec()") } else { name };
+            conditions.push(format!("{}.eq({value})", field.constant()));
+            values.push(value);
         }
 
         let of_parameters = match &values[..] {
@@ -276,15 +292,23 @@ impl KeyCode {
             all => format!("({})", list(all)),
         };
         let of_row = list(resource.key.iter().map(key_argument));
-        Self { path, parameters: list(parameters), of_parameters, of_row }
+        Self {
+            path,
+            parameters: list(parameters),
+            of_parameters,
+            of_row,
+            copies: list(copies),
+            conditions,
+        }
     }
 }
 
 /// Returns the name of the parameter for the field at `index` in the primary key.
 fn key_parameter_name(field: &Field, index: usize) -> String {
-    // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
+    // Numbered names avoid keys that aren't valid in a route, or that the handlers use otherwise.
+    let is_taken = ["changed", "db", "row", "unchanged"].contains(&&*field.ident);
     let is_plain = field.ident.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{}", index + 1) }
+    if is_plain && !is_taken { field.ident.clone() } else { format!("key{}", index + 1) }
 }
 
 /// Returns the code that passes a key field of the variable `row` without moving it.
@@ -363,14 +387,25 @@ fn update_fields(resource: &Resource) -> String {
         }
         declarations += &field.declaration(presence);
     }
+    if let Some(version) = resource.version() {
+        declarations +=
+            "    /// The version that you have read. If the row has another, the update fails.\n";
+        declarations += &version.declaration(version.in_update());
+    }
     declarations
 }
 
-/// Returns the values that an update sets: the fields of the request, and then the timestamps.
+/// Returns the values that an update sets: the fields of the request, the version, and the timestamps.
 fn update_assignments(resource: &Resource) -> String {
     let mut assignments = Vec::new();
     for field in resource.changeable() {
         assignments.push(field.assignment(field.in_update()));
+    }
+    if let Some(version @ Field { ident, column, .. }) = resource.version() {
+        // NULL would stay NULL if it were increased.
+        let next = format!("set(self.{ident}.unwrap_or(0).saturating_add(1))");
+        let raise = if column.nullable { &next } else { "increase(1)" };
+        assignments.push(format!("{}.{raise}", version.constant()));
     }
     for field in &resource.fields {
         if field.role == Role::Updated || field.column.is_touched() {
@@ -378,6 +413,17 @@ fn update_assignments(resource: &Resource) -> String {
         }
     }
     list(assignments)
+}
+
+/// Returns the condition that the row with a key still has the version of the request.
+fn unchanged(resource: &Resource, key: &KeyCode) -> String {
+    let Some(version) = resource.version() else { return String::new() };
+    let comparison = if version.column.nullable { "is" } else { "eq" };
+    let mut condition = format!("{}.{comparison}(self.{})", version.constant(), version.ident);
+    for part in &key.conditions {
+        condition += &format!(".and({part})");
+    }
+    condition
 }
 
 /// Returns the code that sets a column to the current time, or `None` if the methods don't do that.
@@ -402,4 +448,16 @@ pub(super) fn shared_types(values: &[(&str, &str)], service: Option<&Service>) -
         values.push((name, argument));
     }
     fill(template!("tables/shared.rs.in"), &values)
+}
+
+/// Returns the variant for an outdated version, to insert before another variant.
+pub(super) fn outdated_variant(service: Option<&Service>) -> String {
+    // The same run may have given the first codes of this status to the shared variants.
+    let codes =
+        service.and_then(|service| tooling::unused_codes(service, [404, 409, 409, 422, 409]));
+    let argument = codes.map_or_default(|[.., code]| format!(", code = {code}"));
+    format!(
+        "#[error(\"the row has changed since it was read\")]\n    #[status(409{argument})]\n    \
+         Outdated,\n\n    "
+    )
 }

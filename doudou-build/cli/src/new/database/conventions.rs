@@ -11,12 +11,12 @@ use doudou_schema::declared::{Column, Table, Type};
 use doudou_schema::reverse::Sampled;
 use heck::ToSnakeCase;
 
+use super::findings;
 use super::resource::{Field, Resource, Role};
 use super::soft_delete::Marker;
 use super::source::ReadOnlyConnection;
 use crate::arguments::crud::Conventions;
 use crate::outcome::Result;
-use crate::output;
 
 pub(super) const DELETED: &[&str] =
     &["del", "delete", "deleted", "deletion", "discarded", "isdel", "isdelete", "isdeleted"];
@@ -56,13 +56,23 @@ fn timestamp_role(column: &Column) -> Option<Role> {
     }
 }
 
-/// Whether the name suggests a version for optimistic locking, or an audit column such as
-/// `created_by`.
-fn is_version_or_audit(column: &Column) -> bool {
-    let is_version =
-        matches!(column.ty, Type::Int { .. }) && is_named(column, &["version"], &["lock"]);
-    let events = [CREATED, UPDATED, DELETED].concat();
-    is_version || is_named(column, &events, &[TIME, FLAG, &["by"]].concat())
+/// Whether the name suggests an audit column, such as `created_by`.
+fn is_audit(column: &Column) -> bool {
+    is_named(column, &[CREATED, UPDATED, DELETED].concat(), &[TIME, FLAG, &["by"]].concat())
+}
+
+/// Returns the position of the field that seems to hold the version for optimistic locking. Beside
+/// `lock_version`, a `version` means something else.
+fn version_position(table: &Table, fields: &[Field]) -> Option<usize> {
+    let is_version = |Field { column, ty, role, .. }: &Field| {
+        matches!(column.ty, Type::Int { .. })
+            && is_named(column, &["version"], &["lock", "opt", "optimistic", "row"])
+            && !is_generated_or_key(table, column)
+            && !ty.contains("::")
+            && *role == Role::Ordinary
+    };
+    let versions = (0..fields.len()).filter(|&position| is_version(&fields[position]));
+    versions.max_by_key(|&position| fields[position].column.name.len())
 }
 
 pub(super) fn is_generated_or_key(table: &Table, column: &Column) -> bool {
@@ -137,6 +147,24 @@ impl TimeForm {
     }
 }
 
+/// Warns of the columns of a table that may hold its tenant.
+pub(super) fn warn_of_tenants(table: &Table) {
+    let is_own_key = |column: &Column| table.key_columns().eq([&*column.name]);
+    // A bare `company` is usually a name in an address.
+    let refers_to_organisation = |column: &Column| {
+        is_named(column, ORGANISATION, ID) && !is_named(column, ORGANISATION, &[])
+    };
+    for column in table.columns.iter().filter(|column| !is_own_key(column)) {
+        if is_named(column, TENANT, ID) || refers_to_organisation(column) {
+            findings::warning(format!(
+                "{} may hold the tenant, but queries reach the rows of all tenants: to limit them, \
+                 see docs/guides/crud.md#tables-with-tenants",
+                place(table, column)
+            ));
+        }
+    }
+}
+
 pub(super) struct Recogniser {
     pub(super) options: Conventions,
     source: Option<ReadOnlyConnection>,
@@ -144,12 +172,6 @@ pub(super) struct Recogniser {
     pub(super) assumes_utc: bool,
     /// The database's declared time zone.
     pub(super) zone: Option<Zone>,
-    /// The served tables without a soft delete.
-    permanent: Vec<String>,
-    /// The flags whose value in deleted rows is assumed.
-    pub(super) assumed_flags: Vec<String>,
-    /// The columns that may hold a tenant, each with its tables.
-    tenants: BTreeMap<String, Vec<String>>,
     /// The results of [`Self::time_form`], by the full names of table and column.
     time_forms: BTreeMap<(String, String), Option<TimeForm>>,
 }
@@ -160,16 +182,7 @@ impl Recogniser {
         source: Option<ReadOnlyConnection>,
         zone: Option<Zone>,
     ) -> Self {
-        Self {
-            options,
-            source,
-            assumes_utc: false,
-            zone,
-            permanent: Vec::new(),
-            assumed_flags: Vec::new(),
-            tenants: BTreeMap::new(),
-            time_forms: BTreeMap::new(),
-        }
+        Self { options, source, assumes_utc: false, zone, time_forms: BTreeMap::new() }
     }
 
     /// Counts some values of a column, and compares those of an integer with the row's key.
@@ -182,33 +195,29 @@ impl Recogniser {
         match source.sample(table, column, key) {
             Ok(sample) => sample,
             Err(failure) => {
-                output::warning(failure.message);
+                findings::warning(failure.message);
                 Vec::new()
             }
         }
     }
 
-    /// Notes the columns of a table that may hold its tenant, for [`Self::finish`].
-    pub(super) fn note_tenants(&mut self, table: &Table) {
-        let is_own_key = |column: &Column| table.key_columns().eq([&*column.name]);
-        // A bare `company` is usually a name in an address.
-        let refers_to_organisation = |column: &Column| {
-            is_named(column, ORGANISATION, ID) && !is_named(column, ORGANISATION, &[])
-        };
-        for column in table.columns.iter().filter(|column| !is_own_key(column)) {
-            if is_named(column, TENANT, ID) || refers_to_organisation(column) {
-                let tables = self.tenants.entry(column.name.clone()).or_default();
-                tables.push(format!("`{}`", table.name));
-            }
-        }
-    }
-
-    /// Finds the timestamps and the tenant of a table, and warns of the columns that its methods
+    /// Finds the version, the timestamps and the tenant of a table, and warns of the columns that its methods
     /// don't maintain.
     pub(super) fn stamp(&mut self, table: &Table, resource: &mut Resource) {
         let has_soft_delete = resource.fields.iter().any(|field| field.role == Role::Deleted);
         if !has_soft_delete {
-            self.permanent.push(format!("`{}`", table.name));
+            findings::note(format!(
+                "DELETE is permanent in `{}`: if a column marks deleted rows, name it with --deleted",
+                table.name
+            ));
+        }
+        if let Some(position) = version_position(table, &resource.fields) {
+            let field = &mut resource.fields[position];
+            field.role = Role::Version;
+            findings::fact(format!(
+                "Version {}: a PUT must send the stored value, and raises it",
+                field.place
+            ));
         }
         for field in resource.fields.iter_mut().filter(|field| field.role != Role::Deleted) {
             let column = &field.column;
@@ -220,7 +229,7 @@ impl Recogniser {
                 && let Some(now) = self.now(table, field)
             {
                 let writes = if role == Role::Created { "inserts" } else { "inserts and updates" };
-                output::line(format_args!("Timestamp {place}: set by {writes}"));
+                findings::fact(format!("Timestamp {place}: set by {writes}"));
                 let changes_on_delete = field.is_set_on_delete || column.is_touched();
                 if role == Role::Updated && has_soft_delete && !changes_on_delete {
                     self.warn_of_stale_update_time(table, column);
@@ -229,9 +238,9 @@ impl Recogniser {
                 field.now = Some(now);
             } else if is_named(column, TENANT, ID) {
                 field.make_tenant();
-            } else if is_version_or_audit(column) {
-                output::warning(format!(
-                    "{place} is an ordinary field: callers set it, and no method maintains or checks it"
+            } else if is_audit(column) {
+                findings::warning(format!(
+                    "ordinary field {place}: callers set it, and no method maintains or checks it"
                 ));
             } else if self.computes_local_time()
                 && (column.is_touched() || column.defaults_to_now())
@@ -250,7 +259,7 @@ impl Recogniser {
             let attribute = Marker::set_on_delete(0, mark).attribute();
             warning += &format!("; put `{attribute}` on that field");
         }
-        output::warning(warning);
+        findings::warning(warning);
     }
 
     /// Returns the form of the times in a column, or `None` if it has other values.
@@ -289,7 +298,7 @@ impl Recogniser {
             // A column of 32 bits needs no warning, because it can't hold a smaller unit.
             if matches!(column.ty, Type::Int { bits: 64, .. }) {
                 let place = place(table, column);
-                output::warning(format!("no row shows the unit of {place}; seconds are assumed"));
+                findings::warning(format!("no row shows the unit of {place}; seconds are assumed"));
             }
             return Some(TimeForm::Unix(Mark::Seconds));
         }
@@ -330,30 +339,10 @@ impl Recogniser {
         })
     }
 
-    /// Prints the assumptions that concern several tables, and closes the connection.
+    /// Reports the time zone, and closes the connection. Fails if the rows need a declared zone.
     pub(super) fn finish(mut self) -> Result<()> {
-        if !self.permanent.is_empty() {
-            output::note(format!(
-                "DELETE is permanent in {}: if a column marks deleted rows, name it with --deleted",
-                output::list(&self.permanent)
-            ));
-        }
-        if !self.assumed_flags.is_empty() {
-            output::note(format!(
-                "no row shows the value that a delete writes into {}: if the other program needs \
-                 another one, pass it, as in `--deleted del_flag=2`",
-                output::list(&self.assumed_flags)
-            ));
-        }
-        for (column, tables) in &self.tenants {
-            output::warning(format!(
-                "`{column}` may hold the tenant in {}, but queries reach the rows of all tenants: \
-                 to limit them, see docs/guides/crud.md#tables-with-tenants",
-                output::list(tables)
-            ));
-        }
         let mismatch = self.source.as_mut().and_then(ReadOnlyConnection::zone_mismatch);
-        self.report_zone(mismatch);
+        self.report_zone(mismatch)?;
         self.source.map_or(Ok(()), ReadOnlyConnection::close)
     }
 }

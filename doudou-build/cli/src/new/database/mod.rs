@@ -9,8 +9,10 @@ mod choices;
 mod code;
 mod conventions;
 mod existing;
+mod findings;
 mod handlers;
 mod resource;
+mod secrets;
 mod soft_delete;
 mod source;
 mod zone;
@@ -33,14 +35,15 @@ use crate::output;
 use crate::template::{fill, quoted, template};
 use attributes::Insertions;
 use bookkeeping::is_bookkeeping;
-use conventions::{Recogniser, shared_prefix};
+use conventions::{Recogniser, shared_prefix, warn_of_tenants};
 pub(crate) use existing::crud;
+use findings::Urgency;
 use handlers::Layout;
 use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
 use soft_delete::{Marker, warn_of_marker};
 
-const UNPROTECTED: &str =
-    "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it";
+const UNPROTECTED: &str = "the API reads and changes all rows, so it starts only in development \
+    until you say who may call it: `#[security(bearer)] #[roles(\"ADMIN\")]`, or `#[security(none)]`";
 
 const BOOKKEEPING: &str = "it is the bookkeeping of a framework or a migration tool";
 
@@ -66,6 +69,7 @@ enum Scope {
 /// A table that gets no routes or no struct.
 struct LeftOut {
     table: String,
+    urgency: Urgency,
     reason: String,
 }
 
@@ -85,7 +89,11 @@ impl Selection {
         if chosen.is_empty() {
             for table in tables {
                 if is_bookkeeping(table) {
-                    left_out.push(LeftOut { table: name(table), reason: BOOKKEEPING.to_owned() });
+                    left_out.push(LeftOut {
+                        table: name(table),
+                        urgency: Urgency::Fact,
+                        reason: BOOKKEEPING.to_owned(),
+                    });
                 } else {
                     wanted.push(name(table));
                 }
@@ -94,21 +102,21 @@ impl Selection {
         Self { chosen, wanted, left_out }
     }
 
-    /// Fails if a table that `--tables` names is left out. Without that option, prints each table
+    /// Fails if a table that `--tables` names is left out. Without that option, reports each table
     /// that is left out.
     fn report_left_out(&self, scope: Scope) -> Result<()> {
         let missing = match scope {
             Scope::StructsAndRoutes => "routes",
             Scope::Structs => "struct",
         };
-        for LeftOut { table, reason } in &self.left_out {
+        for LeftOut { table, urgency, reason } in &self.left_out {
             if self.chosen.contains(table) {
                 return Err(
                     failure!("can't serve `{table}`: {reason}").help("remove it from --tables")
                 );
             }
             if self.chosen.is_empty() {
-                output::line(format_args!("No {missing} for `{table}`: {reason}"));
+                findings::add(*urgency, format!("No {missing} for `{table}`: {reason}"));
             }
         }
         Ok(())
@@ -195,12 +203,27 @@ fn remembered_options(options: &Conventions) -> String {
 /// Generates the code and the settings for the tables of a database, and prints what it finds.
 /// Reads the database without changing it.
 fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<Application> {
+    let generated = generate_files(url, arguments, names, scope);
+    let report = findings::print_short();
+    let mut application = generated?;
+    if let Some(report) = report {
+        output::line(format_args!("{} has the full lists", findings::REPORT));
+        application.files.insert(findings::REPORT.into(), report);
+    }
+    Ok(application)
+}
+
+fn generate_files(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<Application> {
     let source::Opened { connection: mut source, project_url, zone_setting } =
         source::open(url, arguments.conventions.local_time)?;
     let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
     let undeclarable: Vec<_> = omitted
         .into_iter()
-        .map(|omitted| LeftOut { table: omitted.table, reason: omitted.reason })
+        .map(|omitted| LeftOut {
+            table: omitted.table,
+            urgency: Urgency::Missing,
+            reason: omitted.reason,
+        })
         .collect();
 
     let mut all_names: Vec<String> = tables.iter().map(name).collect();
@@ -255,7 +278,7 @@ fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<A
             return Err(failure!("the database has no table that can be served")
                 .help("to start without tables, omit --database"));
         }
-        output::note(UNPROTECTED);
+        findings::add(Urgency::Access, UNPROTECTED.to_owned());
         let layout = Layout::of_new_project(resources.len(), &names.module);
         files.extend(code::service(&mut resources, names, layout));
         if layout == Layout::FilePerTable {
@@ -266,7 +289,7 @@ fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<A
     recogniser.finish()?;
 
     let sync = if let Some(difference) = difference {
-        output::note(format!(
+        findings::note(format!(
             "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"
         ));
         format!("// No `db.release`: the structs {difference}.")
@@ -330,7 +353,7 @@ fn annotate_domain(
         let markers = recogniser.markers(table);
         let row = annotate(&mut file, Some(table), markers.as_deref().unwrap_or_default())?;
         files.insert(path, file.text);
-        recogniser.note_tenants(table);
+        warn_of_tenants(table);
 
         // A table that isn't wanted is here because a wanted one refers to it.
         if scope == Scope::Structs || !selection.wanted.contains(&name(table)) {
@@ -350,7 +373,11 @@ fn annotate_domain(
                 resources.push(resource);
             }
             Err(reason) => {
-                selection.left_out.push(LeftOut { table: name(table), reason: reason.message });
+                selection.left_out.push(LeftOut {
+                    table: name(table),
+                    urgency: Urgency::Missing,
+                    reason: reason.message,
+                });
             }
         }
     }

@@ -2,10 +2,10 @@
 
 use doudou_build::syntax::{ident_text, is_identifier};
 use doudou_schema::declared::{Column, DefaultValue, Index, IndexKind, Table, Type};
-use doudou_text::secret::is_stored_secret;
 use doudou_text::windows::is_reserved_here;
 
 use super::conventions::place;
+use super::secrets;
 use crate::outcome::{Result, failure};
 
 /// Names that the generated svc.rs uses for crates and modules.
@@ -28,23 +28,6 @@ pub(super) fn is_date(column: &Column) -> bool {
 pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
     is_date(column)
         && matches!(&column.default, Some(DefaultValue::Sql(sql)) if sql.starts_with("'0000-00-00"))
-}
-
-/// Whether a name suggests a secret. Short words count only alone, unlike in `boarding_pass`.
-fn holds_secret(name: &str) -> bool {
-    let stem = ["encrypted_", "hashed_", "login_"].iter().find_map(|word| name.strip_prefix(word));
-    is_stored_secret(name)
-        || matches!(stem.unwrap_or(name), "pass" | "psw" | "pw" | "pwd_salt" | "salt")
-}
-
-/// Whether responses can omit a column. `#[serde(skip)]` needs a type with a default value, and
-/// callers need a row's key.
-fn can_be_hidden(table: &Table, column: &Column) -> bool {
-    let has_default_value = matches!(
-        column.ty,
-        Type::Text | Type::Native | Type::Bytes | Type::Uuid | Type::Json | Type::List(_)
-    );
-    has_default_value && table.key_columns().all(|key| key != column.name)
 }
 
 /// Whether a column's value can be a parameter in a URL.
@@ -96,6 +79,8 @@ pub(super) enum Role {
     Ordinary,
     /// An insert must set it, because its default belongs to no tenant or to a wrong one.
     Tenant,
+    /// An update must send the stored value, and raises it.
+    Version,
     Created,
     Updated,
     Deleted,
@@ -186,15 +171,28 @@ impl Resource {
         }
         match part {
             "domain" => self.row.starts_with("crate::domain::"),
+            "version" => self.version().is_some(),
             "update" if self.changeable().next().is_none() => false,
             _ => self.parts.contains(&part),
         }
     }
 
+    /// Returns the field for optimistic locking.
+    pub(super) fn version(&self) -> Option<&Field> {
+        self.fields.iter().find(|field| field.role == Role::Version)
+    }
+
+    /// Whether an update can fail because the row has another version.
+    pub(super) fn can_be_outdated(&self) -> bool {
+        self.has("update") && self.has("version")
+    }
+
     /// Returns the fields that an insert can set.
     pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
-        let given =
-            self.fields.iter().filter(|field| matches!(field.role, Role::Ordinary | Role::Tenant));
+        let given = self
+            .fields
+            .iter()
+            .filter(|field| matches!(field.role, Role::Ordinary | Role::Tenant | Role::Version));
         given.filter(|field| field.column.auto.is_none() && field.column.generated.is_none())
     }
 
@@ -220,7 +218,7 @@ impl Field {
         // From here on, `nullable` describes the field's type.
         let column = &Column { nullable: is_option, ..column.clone() };
 
-        let is_secret = holds_secret(&ident_text(&ident)) && can_be_hidden(table, column);
+        let is_secret = secrets::is_secret(table, column, &ident_text(&ident));
         let scalar = is_scalar(column);
         let indexed = is_indexed(table, column);
         // A page token can't tell a zero date from null.

@@ -12,6 +12,7 @@ use super::conventions::{
     DELETED, FLAG, Recogniser, TIME, TimeForm, UPDATED, is_date_and_time, is_generated_or_key,
     is_named, place, unit,
 };
+use super::findings;
 use super::name;
 use crate::outcome::{Failure, Result, failure};
 use crate::output;
@@ -56,7 +57,7 @@ impl Marker {
     pub(super) fn report(&self, table: &Table) {
         let place = place(table, &table.columns[self.position]);
         let role = if self.is_deleted { "Soft delete" } else { "Update time" };
-        output::line(format_args!("{role} {place}: {}", self.attribute()));
+        findings::fact(format!("{role} {place}: {}", self.attribute()));
     }
 
     /// Whether the delete writes a time without a zone, as a text or as a date and time.
@@ -113,7 +114,7 @@ pub(super) fn deletes_without_zone(table: &Table, marker: usize) -> bool {
 
 pub(super) fn warn_of_marker(table: &Table, reason: &Failure) {
     let table = &table.name;
-    output::warning(format!("the struct of `{table}` has no soft delete: {}", reason.message));
+    findings::warning(format!("the struct of `{table}` has no soft delete: {}", reason.message));
 }
 
 /// Whether the name suggests a time of deletion, as `deleted_at` does, and not a flag.
@@ -216,12 +217,12 @@ fn warn_of_hidden_rows(table: &Table, column: &Column, sample: &[Sampled], marks
     let all = count_rows(sample, |_| true);
     if has_nulls && live != Mark::Null && written != Mark::Null {
         let option = option_name(table, column);
-        output::warning(format!(
+        findings::warning(format!(
             "rows with NULL in {place} count as deleted, as in GORM and MyBatis-Plus; if they \
              are live, pass `--live {option}=null`"
         ));
     } else if hidden > all / 2 {
-        output::warning(format!(
+        findings::warning(format!(
             "{hidden} of {all} rows count as deleted, because {place} isn't {live}"
         ));
     }
@@ -229,7 +230,7 @@ fn warn_of_hidden_rows(table: &Table, column: &Column, sample: &[Sampled], marks
 
 /// Warns that the `value` which a delete writes is a guess.
 fn warn_of_guess(table: &Table, column: &Column, value: Mark, reason: &str) {
-    output::warning(format!(
+    findings::warning(format!(
         "a delete writes {value} into {}, {reason}; to change that, pass `--deleted {}=VALUE`",
         place(table, column),
         option_name(table, column)
@@ -457,7 +458,11 @@ impl Recogniser {
         if !values.is_empty() {
             warn_of_guess(table, column, opposite_of(live), "unlike the other program");
         } else if column.ty != Type::Bool {
-            self.assumed_flags.push(place(table, column));
+            findings::note(format!(
+                "no row shows the value that a delete writes into {}: if the other program needs \
+                 another one, pass it, as in `--deleted del_flag=2`",
+                place(table, column)
+            ));
         }
         None
     }

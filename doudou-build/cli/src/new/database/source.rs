@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use doudou_connect::settings::{self, TIME_ZONE};
-use doudou_connect::{Target, Variable, Zone};
+use doudou_connect::{Target, Variable, Zone, ZoneMismatch};
 use doudou_ddl::model::Mapping;
 use doudou_schema::Kind;
 use doudou_schema::connection::{Connection, Waits};
@@ -13,6 +13,7 @@ use doudou_schema::reverse::{self, Reversed, Sampled};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
+use super::findings;
 use super::zone::{local_name, without_local};
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
@@ -39,12 +40,12 @@ impl ReadOnlyConnection {
 
     pub(super) fn describe(&mut self, prefix: &str, mapping: Mapping) -> Result<Described> {
         let described = self.runtime.block_on(self.connection.describe(&[], prefix, mapping));
-        self.connection.take_warnings().into_iter().for_each(output::warning);
+        self.connection.take_warnings().into_iter().for_each(findings::warning);
         described.context(UNREADABLE)
     }
 
     /// Returns a warning if the server or the rows contradict the time zone.
-    pub(super) fn zone_mismatch(&mut self) -> Option<String> {
+    pub(super) fn zone_mismatch(&mut self) -> Option<ZoneMismatch> {
         self.runtime.block_on(self.connection.zone_mismatch())
     }
 
@@ -77,7 +78,7 @@ impl ReadOnlyConnection {
         let fitted =
             self.runtime.block_on(reverse::describe(&mut self.connection, &[], prefix, &stored));
         let Reversed { described, optional, warnings, .. } = fitted.context(UNREADABLE)?;
-        warnings.into_iter().for_each(output::warning);
+        warnings.into_iter().for_each(findings::warning);
         *tables = described.tables;
         Ok(optional)
     }

@@ -3,11 +3,12 @@
 //! The ORM follows a declared zone, so the methods need no code for it. They compute local time
 //! themselves only where none is declared: on SQLite, and in projects whose structs have `local_time`.
 
-use doudou_connect::Zone;
 use doudou_connect::settings::is_local;
+use doudou_connect::{Zone, ZoneMismatch};
 
 use super::conventions::Recogniser;
-use crate::output;
+use super::findings;
+use crate::outcome::{Result, failure};
 
 const UTC: &str = "timestamps without a time zone are written in UTC: if another program writes \
     local time, as go-doudou does, set DB_TIME_ZONE in .env to its zone, such as Asia/Shanghai, \
@@ -34,32 +35,37 @@ impl Recogniser {
         if let Some(zone) = &self.zone
             && !zone.is_utc()
         {
-            output::warning(format!(
-                "{place} is a text in the zone of the process: run it with `TZ={zone}`"
+            findings::warning(format!(
+                "the text in {place} is in the zone of the process: run it with `TZ={zone}`"
             ));
             return true;
         }
         self.is_local()
     }
 
-    /// Says in which zone times are written. `mismatch` is a warning that something contradicts it.
-    pub(super) fn report_zone(&self, mismatch: Option<String>) {
+    /// Says in which zone times are written. Fails if `mismatch` shows that UTC would be wrong.
+    pub(super) fn report_zone(&self, mismatch: Option<ZoneMismatch>) -> Result<()> {
         match &self.zone {
             Some(zone) if zone.is_utc() => {}
-            Some(zone) => output::note(format!(
+            Some(zone) => findings::note(format!(
                 "all times without a zone are in the local time of {zone}: docs/reference/time-zones.md \
                  has the rules"
             )),
             None if self.options.local_time => {
-                output::warning(ONLY_GENERATED);
-                return;
+                findings::warning(ONLY_GENERATED.to_owned());
+                return Ok(());
             }
-            None if self.assumes_utc && mismatch.is_none() => output::warning(UTC),
+            None if self.assumes_utc && mismatch.is_none() => findings::warning(UTC.to_owned()),
             None => {}
         }
-        if let Some(mismatch) = mismatch {
-            output::warning(mismatch);
+        match mismatch {
+            Some(mismatch) if mismatch.needs_declaration => {
+                return Err(failure!("{}", mismatch.text));
+            }
+            Some(mismatch) => findings::warning(mismatch.text),
+            None => {}
         }
+        Ok(())
     }
 }
 

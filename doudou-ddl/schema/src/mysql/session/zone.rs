@@ -54,7 +54,7 @@ impl Connection {
         self.session.clock.as_ref().is_none_or(|clock| clock.offsets == ["+00:00"])
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
         let clock = self.session.clock.as_ref();
         zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.options).await
     }

@@ -230,6 +230,5 @@ pub async fn forget_zone(connection: &mut Connection, service: &str) -> Result<V
     if labels.is_empty() {
         return Err(Error::Options(format!("no time zone is recorded for a service `{service}`")));
     }
-    zones::note_forgotten(connection, service).await?;
     history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)
 }

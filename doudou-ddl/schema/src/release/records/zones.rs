@@ -140,6 +140,9 @@ pub async fn compare(
             } else if is_service {
                 if have_used_any(&versions, tables) && !declaration.confirms(zone) {
                     comparison.note = Some(unrecorded(service, declaration, zone));
+                } else if let Some(mismatch) = undeclared_zone(connection, target).await {
+                    // Only a first start is refused, so that one odd row can't stop a restart.
+                    comparison.refusal = Some(mismatch);
                 } else {
                     comparison.pending = Some(Write::Insert(wanted));
                 }
@@ -153,6 +156,15 @@ pub async fn compare(
         }
     }
     Ok(comparison)
+}
+
+/// Returns the report of a mismatch if the stored rows aren't in UTC, and no zone is declared.
+async fn undeclared_zone(connection: &mut Connection, target: &Target) -> Option<String> {
+    if target.zone().is_some() {
+        return None;
+    }
+    let mismatch = Box::pin(connection.zone_mismatch()).await?;
+    if mismatch.needs_declaration { Some(mismatch.text) } else { None }
 }
 
 /// Whether one of `versions` has used one of `tables`. A version with another prefix has had other
@@ -264,11 +276,14 @@ pub(super) async fn forget(
     connection: &mut Connection,
     service: &str,
 ) -> Result<Vec<String>, Error> {
+    let mut records = read(connection, IfLocked::Wait).await?;
+    records.retain(|record| record.service == service);
+    // The note comes first, so that an interruption leaves it or the record.
+    if !records.is_empty() {
+        note_forgotten(connection, service).await?;
+    }
     let mut labels = Vec::new();
-    for record in read(connection, IfLocked::Wait).await? {
-        if record.service != service {
-            continue;
-        }
+    for record in records {
         let sql = format!("DELETE FROM {STEPS} WHERE name = '{}'", record.name());
         store::write(connection, sql).await?;
         labels.push(format!("the time zone {} of {service}", record.zone));
@@ -277,10 +292,7 @@ pub(super) async fn forget(
 }
 
 /// Notes that a service has had a record. Otherwise, its versions would look like those of 0.1.10.
-pub(super) async fn note_forgotten(
-    connection: &mut Connection,
-    service: &str,
-) -> Result<(), Error> {
+async fn note_forgotten(connection: &mut Connection, service: &str) -> Result<(), Error> {
     let name = format!("doudou_{HAD_ZONE}_{}", fingerprint(&[service]));
     let state = connection.dialect().string(service);
     let sql = format!(

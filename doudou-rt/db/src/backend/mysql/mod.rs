@@ -97,7 +97,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     if options.checks_zone() {
         let usual_zone = variables.text("time_zone");
         let mismatch = mysql::zone_mismatch(&mut batcher, clock.as_ref(), usual_zone, target).await;
-        mismatch.into_iter().for_each(warn_once);
+        mismatch.into_iter().for_each(|mismatch| warn_once(mismatch.text));
     }
     let has_wrong_clock = clock.as_ref().is_some_and(|clock| clock.is_wrong);
     let stamps = if has_wrong_clock { Some(clock::Stamps::default()) } else { None };

@@ -18,7 +18,7 @@ use crate::files::TextFile;
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Definition, Scope};
 use crate::new::database::attributes::Insertions;
-use crate::new::database::code::{for_table, requests, shared_types};
+use crate::new::database::code::{for_table, outdated_variant, requests, shared_types};
 use crate::new::database::handlers::{Handlers, Imports, Layout};
 use crate::new::database::resource::{Field, Resource, Role};
 use crate::outcome::{Result, failure};
@@ -234,6 +234,16 @@ impl<'a> Site<'a> {
         lines
     }
 
+    /// Returns the attribute that keeps the new methods from production, on a new line. They need none
+    /// if the trait restricts them to roles or callers, or keeps them from production itself.
+    fn undecided(&self) -> &'static str {
+        let has = |names: &[&str]| {
+            self.declaration.attrs.iter().any(|attribute| ends_with(attribute.path(), names))
+        };
+        let is_inherited = has(&["undecided_access"]) && !has(&["security"]);
+        if is_inherited || has(&["roles", "callers"]) { "" } else { "\n    #[undecided_access]" }
+    }
+
     /// Describes the methods that a table lacks. Returns `None` if an earlier run has added them.
     pub(super) fn resource(&self, binding: &TableBinding) -> Result<Option<Resource>> {
         let TableBinding { table, module, layout, .. } = binding;
@@ -380,6 +390,21 @@ impl<'a> Site<'a> {
         journal.insert(edits)
     }
 
+    /// Gives the error that all tables share the variant for an outdated version, unless it has it.
+    pub(super) fn add_outdated_variant(mut self, journal: &mut Journal<'_>) -> Result<()> {
+        let unknown = || failure!("can't find the error enum of the generated methods");
+        let paging = self.paging().ok_or_else(unknown)?;
+        let definition = self.crates.resolve(self.home, &paths::split(&paging.error));
+        let Definition::Item(scope, index) = definition else { return Err(unknown()) };
+        let Item::Enum(item) = &*self.crates.item(scope, index) else { return Err(unknown()) };
+        if item.variants.iter().any(|variant| variant.ident == "Outdated") {
+            return Ok(());
+        }
+        let last = item.variants.last().ok_or_else(unknown)?;
+        let insertion = (last.span().byte_range().start, outdated_variant(Some(self.service)));
+        journal.insert(vec![(self.crates.file(scope), vec![insertion])])
+    }
+
     /// Returns the path of the module that `include_tables!` declares for a domain.
     fn dao_path(&self, domain: &str) -> Result<String> {
         let call = pattern(&format!(r#"include_tables!.*mod(\w+),"{}""#, regex::escape(domain)));
@@ -409,7 +434,7 @@ impl<'a> Site<'a> {
             Some(case) => format!("\n#[serde(rename_all = {case:?})]"),
             None => String::new(),
         };
-        let values = [("Page", &*page), ("Error", &error), ("case", &case)];
+        let values = [("Page", &*page), ("Error", &error), ("case", &case), ("outdated", "")];
         let types = shared_types(&values, Some(self.service));
 
         let page_path = format!("{}::{page}", self.module());
@@ -461,7 +486,7 @@ impl<'a> Site<'a> {
     ) -> Result<()> {
         let paging =
             self.paging().ok_or_else(|| failure!("can't find the types of a page and an error"))?;
-        let access = self.access();
+        let access = self.access() + self.undecided();
         let values = [
             ("svc", self.module()),
             ("page", &paging.method),

@@ -10,7 +10,8 @@ mod structs;
 use doudou_build::model::{Method, Service};
 use toml_edit::Item;
 
-use super::conventions::Recogniser;
+use super::conventions::{Recogniser, warn_of_tenants};
+use super::findings::{self, Urgency};
 use super::resource::Resource;
 use super::{UNPROTECTED, code};
 use crate::arguments::crud::{Conventions, Crud};
@@ -21,13 +22,20 @@ use crate::project::{Declared, Journal, Workspace, enter_build_environment, mani
 use methods::Site;
 use structs::Domain;
 
-const ANY_LOGIN: &str = "every authenticated caller can read and change all rows through the new \
-    methods: add `#[roles]`, or check the owner in each, before you deploy them";
+const ANY_LOGIN: &str = "every authenticated caller could read and change all rows through the new \
+    methods, so the service starts only in development: give them `#[roles]`, or check the owner in \
+    each and delete its `#[undecided_access]`";
 
 /// The table of Cargo.toml that remembers the options.
 const OPTIONS_TABLE: &str = "package.metadata.doudou";
 
 pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
+    let outcome = add_tables(arguments);
+    findings::print_all();
+    outcome
+}
+
+fn add_tables(arguments: &Crud) -> Result<Outcome> {
     let workspace = Workspace::load()?;
     let package = workspace.select(&arguments.selection)?;
     enter_build_environment(Some(package))?;
@@ -43,7 +51,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     options.local_time |= domain.has_local_time();
     given.check(&domain.tables.iter().map(|binding| binding.table.clone()).collect::<Vec<_>>())?;
     let mut recogniser = Recogniser::new(options, source, domain.zone());
-    domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
+    let marked = domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
     let mut resources = Vec::new();
     for binding in names.iter().filter_map(|name| domain.find(name)) {
@@ -52,6 +60,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
         let site = Site::read(package, service)?;
         let Some(mut resource) = site.resource(binding).map_err(failed)? else {
             output::line(format_args!("`{}` has its methods already", binding.table.name));
+            structs::note_settable_mark(binding, &marked);
             continue;
         };
         if !declared.is_snake {
@@ -59,16 +68,19 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
         }
         structs::check_soft_delete(binding, &mut recogniser).map_err(failed)?;
         structs::add_serde(&mut resource, &mut journal).map_err(failed)?;
-        recogniser.note_tenants(&binding.table);
+        warn_of_tenants(&binding.table);
         recogniser.stamp(&binding.table, &mut resource);
         // Each edit moves the code after it, so the files are read again.
         Site::read(package, service)?.add_types(&resource, &domain.name, &mut journal)?;
+        if resource.can_be_outdated() {
+            Site::read(package, service)?.add_outdated_variant(&mut journal)?;
+        }
         Site::read(package, service)?.add_methods(&resource, &mut journal)?;
         site.add_test(&mut resource, &binding.table, &mut journal)?;
         resources.push(resource);
     }
     recogniser.finish()?;
-    if resources.is_empty() {
+    if resources.is_empty() && marked.is_empty() {
         return Ok(Outcome::Done);
     }
 
@@ -78,7 +90,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let extended = Declared::read(package.folder(), Some(&service.name))
         .map_err(|failure| failure.help("no file was changed; remove the cause, then try again"))?;
     note_access(service, &extended);
-    if declared.proto.is_some() {
+    if declared.proto.is_some() && !resources.is_empty() {
         output::note("run `doudou generate` to add the methods to the .proto file");
     }
     journal.commit();
@@ -90,10 +102,10 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
 fn note_access(original: &Service, extended: &[Declared]) {
     // All new methods have the same access, so the first one stands for all.
     let is_new = |method: &&Method| original.methods.iter().all(|old| old.name != method.name);
-    match extended.iter().flat_map(|declared| &declared.model.methods).find(is_new) {
-        Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}
-        Some(new) if !new.security.is_empty() && !new.anonymous => output::note(ANY_LOGIN),
-        _ => output::note(UNPROTECTED),
+    let new = extended.iter().flat_map(|declared| &declared.model.methods).find(is_new);
+    if let Some(new) = new.filter(|new| new.is_undecided) {
+        let has_login = !new.security.is_empty() && !new.anonymous;
+        findings::add(Urgency::Access, if has_login { ANY_LOGIN } else { UNPROTECTED }.to_owned());
     }
 }
 

@@ -24,12 +24,12 @@ use crate::arguments::crud::Conventions;
 use crate::generate::tree::{Crates, Definition, Scope};
 use crate::link::tokens::mentions;
 use crate::new::database::conventions::{Recogniser, is_timestamp};
+use crate::new::database::findings;
 use crate::new::database::resource::{Resource, Role};
 use crate::new::database::soft_delete::{deletes_without_zone, warn_of_marker};
 use crate::new::database::source::ReadOnlyConnection;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
-use crate::output;
 use crate::project::Journal;
 use crate::project::{Package, domain_path, domains};
 
@@ -175,7 +175,7 @@ impl Domain {
         keep_with_references(&mut tables, &wanted);
         tables.retain(|table| self.tables.iter().all(|bound| name(&bound.table) != name(table)));
         for table in tables.iter().filter(|table| approximate.contains(&table.name)) {
-            output::warning(format!(
+            findings::warning(format!(
                 "another tool made `{}`, and its struct only approximates it: set DB_SYNC=off, and \
                  change tables with SQL, not with `doudou ddl sync`",
                 table.name
@@ -219,20 +219,21 @@ impl Domain {
         }
         // The edit only has notes on changes that must be made by hand.
         for change in &edit.changes {
-            output::warning(change.trim_start_matches("! "));
+            findings::warning(change.trim_start_matches("! ").to_owned());
         }
         Ok(())
     }
 
     /// Adds the attributes of soft deletes to the generated structs, and to those among `wanted`
-    /// whose columns the options of this run name.
+    /// whose columns the options of this run name. Returns the modules of the marked structs.
     pub(super) fn mark_structs(
         &mut self,
         wanted: &[String],
         given: &Conventions,
         recogniser: &mut Recogniser,
         journal: &mut Journal<'_>,
-    ) -> Result<()> {
+    ) -> Result<Vec<String>> {
+        let mut marked = Vec::new();
         for binding @ TableBinding { table, .. } in &self.tables {
             let is_wanted = wanted
                 .iter()
@@ -265,10 +266,24 @@ impl Domain {
                 insertions.push(attributes::above(&field.vis, &marker.attribute()));
                 marker.report(table);
                 self.code += &marker.attribute();
+                marked.push(binding.module.clone());
             }
             journal.insert(vec![(crates.file(scope), insertions)])?;
         }
-        self.parse()
+        self.parse()?;
+        Ok(marked)
+    }
+}
+
+/// Says that the existing requests of a table still have the field which this run has marked.
+pub(super) fn note_settable_mark(binding: &TableBinding, marked: &[String]) {
+    if let Some(field) = binding.fields.iter().find(|field| field.deleted)
+        && marked.contains(&binding.module)
+    {
+        findings::note(format!(
+            "callers can still set `{}.{}`; if they must not, remove it from the request structs",
+            binding.table.name, field.ident
+        ));
     }
 }
 
@@ -410,7 +425,7 @@ fn check_secrets(
         if attributes::is_skipped(&written.attrs) {
             field.hide();
             if field.role == Role::Ordinary {
-                output::warning(format!(
+                findings::warning(format!(
                     "responses omit `{name}`, but callers can set it; if they must not, \
                      remove it from the new request structs"
                 ));

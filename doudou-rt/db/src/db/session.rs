@@ -43,9 +43,9 @@ impl Session<'_> {
             }
             self.shared.tenant_tables.note_use(statement.shape);
         }
-        if self.builder.has_raw_query.load(Ordering::Relaxed) && self.may_leak_through_views() {
-            Box::pin(self.check_views(statement.text.as_str())).await?;
-        }
+        let has_new_name = self.builder.has_raw_query.load(Ordering::Relaxed)
+            && self.may_leak_through_views()
+            && Box::pin(self.check_views(statement.text.as_str())).await?;
         statement.has_raw_arguments = self.builder.has_raw_arguments.load(Ordering::Relaxed);
 
         let table = statement.shape.name();
@@ -56,6 +56,10 @@ impl Session<'_> {
         recording::begin_statement(self.builder.can.name, text.as_str(), start);
         let result = self.checkout.connection()?.run(statement, fetch).await;
         self.record(table, text.as_str(), start, result.is_ok());
+        // The name may be that of a view that is created later.
+        if has_new_name && result.is_err() {
+            self.shared.tenant_tables.views.clear();
+        }
         result
     }
 

@@ -15,7 +15,7 @@ impl Session<'_> {
     }
 
     /// Fails if a tenant's statement names such a view. For a plain handle, it only warns. The
-    /// catalogue is read at the first use of each name, and the result says whether that happened.
+    /// catalogue is read for each name without a recent finding, and the result says whether that happened.
     pub(super) async fn check_views(&mut self, sql: &str) -> Result<bool> {
         let known = &self.shared.tenant_tables;
         let names = self.builder.undeclared_names(sql, &known.all());

@@ -431,7 +431,10 @@ impl Scope<'_> {
             tables.extend(known.all().iter());
         }
         let has_subquery = || {
-            tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))
+            let tokens = tokens::split(sql, self.dialect.syntax());
+            // SQLite's `x IN name` needs no keyword of a query.
+            tokens.iter().any(|token| token.is("SELECT TABLE"))
+                || !Landmarks(&tokens).tables().is_empty()
         };
         if tables.iter().any(|shape| shape.tenant().is_some()) && has_subquery() {
             self.builder.has_raw_query.store(true, Ordering::Relaxed);

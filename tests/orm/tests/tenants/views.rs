@@ -1,9 +1,9 @@
 //! Views without a struct.
 
-use doudou_db::{Condition, Db, Error};
-use doudou_test_support::fails;
+use doudou_db::{Backend, Condition, Db, Error};
 use doudou_test_support::orm::{all_urls, connect};
-use doudou_test_tables::tenants::dao::TABLES;
+use doudou_test_support::{fails, needs, postgres_server};
+use doudou_test_tables::tenants::dao::{TABLES, ticket};
 use doudou_test_tables::tenants::desk::Ticket;
 
 use super::add_tickets;
@@ -48,7 +48,13 @@ async fn a_tenant_cannot_read_a_view_with_the_rows_of_all() {
             4
         );
 
+        if db.backend() == Backend::Sqlite {
+            fails!(db.count(Condition::<Ticket>::raw("id IN numbers", ())), Error::Unsupported(_));
+        }
+
+        let typed = || db.count(Condition::<Ticket>::raw("id IN (SELECT id FROM later)", ()));
         db.query::<i64>("SELECT id FROM later", ()).await.unwrap_err();
+        typed().await.unwrap_err();
         let other_program = Db::connect(&url).await.unwrap();
         other_program.execute("CREATE VIEW later AS SELECT id FROM ticket", ()).await.unwrap();
         fails!(
@@ -57,4 +63,16 @@ async fn a_tenant_cannot_read_a_view_with_the_rows_of_all() {
             "reads `ticket`"
         );
     }
+}
+
+#[tokio::test]
+async fn a_view_counts_although_the_account_cannot_read_the_one_inside_on_postgres() {
+    needs!(Postgres);
+    let server = &postgres_server::servers()[0];
+    let database = server.database("views").await;
+    with_views(&database.url).await;
+    let account = database.account("GRANT SELECT ON nested, ticket TO {}").await;
+    let db = connect(&account, &[]).await.tenant(1);
+    assert_eq!(db.count(ticket::all()).await.unwrap(), 2);
+    fails!(db.query::<i64>("SELECT id FROM nested", ()), Error::Unsupported(_), "reads `ticket`");
 }

@@ -383,12 +383,13 @@ impl Dialect for PostgresDialect {
          JOIN pg_catalog.pg_rewrite r ON ev_class = v.oid \
          JOIN pg_catalog.pg_depend ON (classid, objid) = (r.tableoid, r.oid) \
          JOIN pg_catalog.pg_class t ON (refclassid, refobjid) = (t.tableoid, t.oid) \
-         WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384 AND has_any_column_privilege(v.oid, 'SELECT')"
+         WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384"
     }
 
     fn view_columns(&self) -> &'static str {
         "SELECT attname::text FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class v ON v.oid = attrelid \
-         WHERE v.relkind IN ('v', 'm') AND v.relname::text = ?"
+         WHERE v.relkind IN ('v', 'm') AND v.relname::text = ? \
+         AND has_any_column_privilege(v.oid, 'SELECT')"
     }
 
     fn row_order(&self, _: &declared::Table) -> String {

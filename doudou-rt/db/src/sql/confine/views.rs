@@ -5,6 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{PoisonError, RwLock, RwLockWriteGuard};
+use std::time::{Duration, Instant};
 
 use super::landmarks::Landmarks;
 use crate::sql::builder::Builder;
@@ -13,6 +14,9 @@ use crate::table::Shape;
 
 /// The most names that are kept, because SQL can be built at run time.
 const CAPACITY: usize = 2000;
+
+/// The time after which a name is looked up again, because its view may have been replaced.
+const LIFETIME: Duration = Duration::from_mins(1);
 
 /// The finding about a name that raw SQL uses as a table, and that has no struct.
 #[derive(Clone)]
@@ -27,11 +31,13 @@ pub(crate) enum Finding {
 
 /// The findings of one pool, by names in lower case.
 #[derive(Default)]
-pub(crate) struct Findings(RwLock<HashMap<String, Finding>>);
+pub(crate) struct Findings(RwLock<HashMap<String, (Instant, Finding)>>);
 
 impl Findings {
     pub(crate) fn get(&self, name: &str) -> Option<Finding> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
+        let findings = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let (found_at, finding) = findings.get(name)?;
+        if found_at.elapsed() < LIFETIME { Some(finding.clone()) } else { None }
     }
 
     pub(crate) fn insert(&self, name: &str, finding: Finding) {
@@ -39,14 +45,14 @@ impl Findings {
         if findings.len() >= CAPACITY {
             findings.clear();
         }
-        findings.insert(name.to_owned(), finding);
+        findings.insert(name.to_owned(), (Instant::now(), finding));
     }
 
     pub(crate) fn clear(&self) {
         self.write().clear();
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, HashMap<String, Finding>> {
+    fn write(&self) -> RwLockWriteGuard<'_, HashMap<String, (Instant, Finding)>> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

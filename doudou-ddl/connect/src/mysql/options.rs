@@ -69,14 +69,14 @@ impl FromStr for Tls {
     type Err = Error;
 
     /// Parses `disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`. Ignores case
-    /// and accepts `-` for `_`.
+    /// and accepts `-` for `_`, and the `require` and `verify-full` of other drivers.
     fn from_str(text: &str) -> Result<Self, Error> {
-        match &*text.to_ascii_lowercase().replace('-', "_") {
+        match &*text.to_ascii_lowercase().replace(['-', '_'], "") {
             "disabled" => Ok(Self::Disabled),
             "preferred" => Ok(Self::Preferred),
-            "required" => Ok(Self::Required),
-            "verify_ca" => Ok(Self::VerifyCa),
-            "verify_identity" => Ok(Self::VerifyIdentity),
+            "required" | "require" => Ok(Self::Required),
+            "verifyca" => Ok(Self::VerifyCa),
+            "verifyidentity" | "verifyfull" => Ok(Self::VerifyIdentity),
             _ => Err(Error::Options(format!(
                 "`{text}` is not a TLS mode: use one of disabled, preferred, required, verify_ca, \
                  verify_identity"
@@ -333,7 +333,8 @@ impl ConnectOptions {
             "tls" if value == "skip-verify" => self.tls = Tls::Required,
             "tls" if value == "false" => self.tls = Tls::Disabled,
             "tls" | "tls-mode" | "ssl-mode" | "sslmode" => self.tls = value.parse()?,
-            "tls-ca" | "ssl-ca" | "sslca" | "sslrootcert" => self.tls_ca = path(),
+            "tls-ca" | "ssl-ca" | "sslca" | "sslrootcert" | "serversslcert"
+            | "cacertificatefile" | "ca" => self.tls_ca = path(),
             "tls-cert" | "ssl-cert" | "sslcert" => self.tls_cert = path(),
             "tls-key" | "ssl-key" | "sslkey" => self.tls_key = path(),
             "connect-timeout" => self.connect_timeout = parse_seconds(name, value)?,

@@ -10,8 +10,11 @@ use crate::Error;
 use crate::network::invalid;
 
 /// The parameters, without `-` and `_`, that require a mode if they are true.
-const SWITCHES: [(&str, Tls); 7] = [
+const SWITCHES: [(&str, Tls); 10] = [
     ("ssl", Tls::Required),
+    ("secure", Tls::Required),
+    ("verifyca", Tls::VerifyCa),
+    ("verifyidentity", Tls::VerifyIdentity),
     // Connector/J
     ("requiressl", Tls::Required),
     ("verifyservercertificate", Tls::VerifyCa),
@@ -24,9 +27,12 @@ const SWITCHES: [(&str, Tls); 7] = [
 ];
 
 /// The parameters that concern TLS, but don't require it.
-const HARMLESS: [&str; 7] = [
+const HARMLESS: [&str; 10] = [
     "enabledsslprotocolsuites",
     "enabledtlsprotocols",
+    "sslcipher",
+    "sslciphers",
+    "sslciphersuites",
     "ssldisabled",
     "tlsciphersuites",
     "tlsversion",
@@ -41,7 +47,9 @@ const MODES: [&str; 5] = ["tls", "tlsca", "tlsmode", "sslca", "sslmode"];
 #[derive(Default)]
 pub(super) struct Demands {
     mode: Option<Tls>,
-    /// Whether the URL has `useSSL=false`, beside which Connector/J ignores its other switches.
+    /// The demand of Connector/J's switches, which it ignores if TLS is turned off.
+    of_connector: Option<Tls>,
+    /// Whether the URL has `useSSL=false`.
     is_waived: bool,
 }
 
@@ -51,18 +59,18 @@ impl Demands {
     /// Fails if the parameter is unknown and resembles an option of TLS. The error calls it `shown`.
     pub(super) fn read(&mut self, name: &str, value: &str, shown: &str) -> Result<bool, Error> {
         let name = name.to_ascii_lowercase().replace(['-', '_'], "");
-        let value = value.to_ascii_lowercase().replace(' ', "");
+        let value = value.to_ascii_lowercase().replace([' ', '_'], "");
         let is_off = ["false", "0", "no", "off"].contains(&&*value);
         self.is_waived |= name == "usessl" && is_off;
         let switch = SWITCHES.iter().find(|(switch, _)| *switch == name);
         let mode = match (&*name, &*value, switch) {
             _ if is_off || HARMLESS.contains(&&*name) => return Ok(false),
             // Prisma has `sslaccept`, and Node's mysql2 has JSON.
-            ("sslaccept", "accept_invalid_certs", _) => return Ok(false),
+            ("sslaccept", "acceptinvalidcerts", _)
+            | ("ssl", r#"{"rejectunauthorized":false}"#, _) => Tls::Required,
             ("sslaccept", "strict", _) | ("ssl", r#"{"rejectunauthorized":true}"# | "{}", _) => {
                 Tls::VerifyIdentity
             }
-            ("ssl", r#"{"rejectunauthorized":false}"#, _) => Tls::Required,
             (_, "true" | "1" | "yes" | "on" | "", Some((_, mode))) => *mode,
             _ if resembles_tls(&name) => {
                 return Err(invalid(&format!(
@@ -72,16 +80,17 @@ impl Demands {
             }
             _ => return Ok(false),
         };
-        self.mode = self.mode.max(Some(mode));
+        let is_of_connector = matches!(&*name, "requiressl" | "verifyservercertificate");
+        let demand = if is_of_connector { &mut self.of_connector } else { &mut self.mode };
+        *demand = (*demand).max(Some(mode));
         Ok(true)
     }
 
     /// Returns the stricter of the demanded mode and the `stated` one.
     pub(super) fn applied_to(&self, stated: Tls) -> Tls {
-        match self.mode {
-            Some(mode) if !self.is_waived => mode.max(stated),
-            _ => stated,
-        }
+        let is_off = self.is_waived || stated == Tls::Disabled;
+        let of_connector = if is_off { None } else { self.of_connector };
+        self.mode.max(of_connector).map_or(stated, |mode| mode.max(stated))
     }
 }
 
@@ -116,6 +125,13 @@ mod tests {
             ("requireSSL=true&verifyServerCertificate=true", Tls::VerifyCa),
             ("tls=verify_identity&ssl=true", Tls::VerifyIdentity),
             ("sslaccept=strict", Tls::VerifyIdentity),
+            ("sslaccept=accept_invalid_certs", Tls::Required),
+            ("verify_ca=true", Tls::VerifyCa),
+            ("sslmode=require", Tls::Required),
+            ("SslMode=VerifyFull", Tls::VerifyIdentity),
+            ("useSSL=false&ssl=true", Tls::Required),
+            ("tls=required&ssl_cipher=AES128", Tls::Required),
+            ("sslMode=DISABLED&requireSSL=true", Tls::Disabled),
             ("ssl_verify_cert=True&ssl_verify_identity=True", Tls::VerifyIdentity),
             (r#"ssl={"rejectUnauthorized":true}"#, Tls::VerifyIdentity),
             ("ssl=%7B%22rejectUnauthorized%22%3A%20false%7D", Tls::Required),
@@ -125,12 +141,19 @@ mod tests {
     }
 
     #[test]
+    fn the_ca_files_of_other_drivers_are_used() {
+        for name in ["serverSslCert", "CACertificateFile", "sslrootcert", "ca"] {
+            let options: ConnectOptions = format!("mysql://h/s?{name}=ca.pem").parse().unwrap();
+            assert_eq!(options.tls_ca, Some("ca.pem".into()), "{name}");
+        }
+    }
+
+    #[test]
     fn a_url_that_demands_nothing_prefers_tls() {
         for query in [
             "useSSL=true",
             "useSSL=false&verifyServerCertificate=true",
             "ssl=false&requireSSL=false&ssl_check_hostname=false",
-            "sslaccept=accept_invalid_certs",
             "enabledTLSProtocols=TLSv1.2&allowPublicKeyRetrieval=true",
             "sql_mode=ANSI&ttl=1&parseTime=true&passwordless=true&pool=5",
         ] {

@@ -42,7 +42,8 @@ pub enum ConfigError {
         "without a key, any host that reaches the gossip port can join the cluster and receive its \
          calls; set GDD_MEM_SECRET_KEY on all nodes to the output of `openssl rand -base64 32`. A \
          plain key splits a running cluster, so deploy `none,KEY` there, then `KEY,none`, then \
-         `KEY`. If only trusted hosts reach the port, set GDD_MEM_UNENCRYPTED=on instead"
+         `KEY`. If only trusted hosts reach the port, set GDD_MEM_UNENCRYPTED=on instead, or on one \
+         machine GDD_MEM_HOST=127.0.0.1"
     )]
     MissingGossipKey,
     /// A debug build listens on loopback by default, but its settings lead to other machines.

@@ -24,7 +24,7 @@ pub(crate) enum Access {
     Closed,
     /// Loopback peers that show no sign of a proxy.
     Loopback,
-    /// The base64 text that follows `Basic` in the header `Authorization`.
+    /// The text `user:password`. With an empty user, any name is accepted.
     Basic(String),
 }
 
@@ -33,7 +33,7 @@ impl Access {
     pub(super) fn new(config: &Config, has_own_port: bool) -> Self {
         let password = config.manage_pass.expose();
         if !password.is_empty() {
-            Self::Basic(BASE64_STANDARD.encode(format!("{}:{password}", config.manage_user)))
+            Self::Basic(format!("{}:{password}", config.manage_user))
         } else if has_own_port || config.is_development() {
             Self::Loopback
         } else {
@@ -56,10 +56,13 @@ impl Access {
             }
             Self::Basic(expected) => {
                 let header = head.headers.get(AUTHORIZATION);
-                // Both sides are compared in base64.
                 let given = header.and_then(|header| after_scheme(header, "basic"));
-                let given = given.unwrap_or_default();
-                if equal(given, expected.as_bytes()) { None } else { Some(challenge()) }
+                let mut given =
+                    BASE64_STANDARD.decode(given.unwrap_or_default()).unwrap_or_default();
+                if expected.starts_with(':') {
+                    given.drain(..given.iter().position(|byte| *byte == b':').unwrap_or(0));
+                }
+                if equal(&given, expected.as_bytes()) { None } else { Some(challenge()) }
             }
         }
     }
@@ -67,9 +70,10 @@ impl Access {
 
 /// The reason for [`Access::Closed`], and its cure.
 pub(crate) const CLOSED: &str = "outside development, the management pages need a password: set \
-    GDD_MANAGE_PASS, or serve them to this machine on a GDD_MANAGE_PORT";
+    GDD_MANAGE_PASS, or move them and the health checks to a GDD_MANAGE_PORT, \
+    where only this machine sees them";
 
-const ONLY_HERE: &str = "without GDD_MANAGE_USER and GDD_MANAGE_PASS these pages are served only \
+const ONLY_HERE: &str = "without GDD_MANAGE_PASS these pages are served only \
     to this machine: by its address or as localhost, over HTTP/1.1 or HTTP/2, without a proxy";
 
 /// Prefixes of the header names that proxies, load balancers and tunnels add.
@@ -208,6 +212,8 @@ mod tests {
         assert_eq!(status(&access, Some("Bearer x"), here), 401);
         assert_eq!(status(&access, Some("B"), here), 401);
         assert_eq!(status(&access_with("", "secret"), Some(&basic(":secret")), FAR), 200);
+        assert_eq!(status(&access_with("", "a:b"), Some(&basic("anyone:a:b")), FAR), 200);
+        assert_eq!(status(&access_with("", "b"), Some(&basic("anyone:a:b")), FAR), 401);
         assert_eq!(status(&access_with("admin", ""), Some(&basic("admin:")), FAR), 403);
     }
 

@@ -48,8 +48,10 @@ impl Trusted<'_> {
         if is_local || cors.is_some() || origin.is_some_and(is_listed) {
             return Ok(());
         }
-        let detail =
-            format!("the request comes from another origin, which {} doesn't list", self.list);
+        let detail = format!(
+            "the request comes from another origin, which neither {} lists nor CORS admits with credentials",
+            self.list
+        );
         Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into())
     }
 }

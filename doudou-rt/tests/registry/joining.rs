@@ -110,8 +110,10 @@ async fn a_client_waits_until_the_first_seed_has_been_tried() {
 #[tokio::test]
 async fn a_node_on_all_interfaces_hears_both_families() {
     let everywhere = |name: &str, seeds: &[_]| Config {
+        env: "prod".to_owned(),
         host: String::new(),
         mem_host: "localhost".to_owned(),
+        mem_unencrypted: true,
         ..config(name, seeds)
     };
     let a = Node::start(everywhere("a", &[])).await;

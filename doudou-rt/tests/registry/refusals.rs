@@ -30,7 +30,7 @@ async fn outside_development_a_node_beyond_loopback_needs_a_key_or_says_that_it_
     let open = || Config { env: "prod".to_owned(), host: String::new(), ..config("a", &[]) };
     let error = Server::new(Ping).config(open()).bind().await.unwrap_err();
     let joined = doudou_rt::registry::Registry::join(&open()).await.unwrap_err();
-    for error in [format!("{error:?}"), joined.to_string()] {
+    for error in [format!("{error:?}"), format!("{joined:?}")] {
         for cure in ["GDD_MEM_SECRET_KEY", "`none,KEY`", "GDD_MEM_UNENCRYPTED=on"] {
             assert!(error.contains(cure), "{error}");
         }

@@ -48,7 +48,10 @@ impl Caller {
             Some(stream) => stream,
             None => TcpStream::connect(("127.0.0.1", self.port)).await.ok()?,
         };
-        let head = format!("{line} HTTP/1.1\r\nhost: localhost\r\n\r\n");
+        // The metrics have the password `a`.
+        let login =
+            if line.ends_with("/prometheus") { "authorization: Basic OmE=\r\n" } else { "" };
+        let head = format!("{line} HTTP/1.1\r\nhost: localhost\r\n{login}\r\n");
         stream.write_all(head.as_bytes()).await.ok()?;
         let mut bytes = Vec::with_capacity(1024);
         while stream.read_buf(&mut bytes).await.ok()? > 0 {

@@ -36,7 +36,8 @@ impl Process {
             .envs(defaults.into_iter().filter(|(name, _)| var(name).is_err()))
             .envs([(ROLE, name), ("DATABASE_URL", url), ("NEXT", &next.join(","))])
             .envs([("GDD_HOST", "127.0.0.1"), ("GDD_PORT", &port.to_string()), ("GDD_ENV", "prod")])
-            .envs([("GDD_MANAGE_ENABLE", "on"), ("GDD_LOG_LEVEL", "disabled")])
+            .envs([("GDD_MANAGE_ENABLE", "on"), ("GDD_MANAGE_PASS", "a")])
+            .env("GDD_LOG_LEVEL", "disabled")
             .env("DB_POOL_SIZE", if name == "half" { "5" } else { "10" })
             .stdout(Stdio::null())
             .spawn();

@@ -61,7 +61,7 @@ fn page_access(page: &Route, endpoints: &Endpoints) -> &'static str {
     match endpoints.pages.as_ref().map(|pages| &pages.access) {
         Some(Access::Closed) => "closed without GDD_MANAGE_PASS",
         Some(Access::Loopback) => "this machine",
-        Some(Access::Basic(_)) => "GDD_MANAGE_USER",
+        Some(Access::Basic(_)) => "GDD_MANAGE_PASS",
         None => PUBLIC,
     }
 }

@@ -88,6 +88,7 @@ impl Node {
         let mut curl = Command::new("curl");
         curl.args(["-q", "-sSg", "--max-time", "120", "--noproxy", "*"])
             .arg(format!("{}{path}", self.url));
+        curl.args(["-u", ":sesame"].iter().filter(|_| path.starts_with("/go-doudou/")));
         curl.args(headers.iter().flat_map(|header| ["-H", header]));
         String::from_utf8(curl.output().unwrap().stdout).unwrap()
     }
@@ -313,7 +314,7 @@ fn without_a_key_a_node_with_a_password_answers_no_member() {
 /// A node that doesn't record answers as one of the released version does.
 #[test]
 fn production_records_only_on_request() {
-    let nodes = cluster(&[KEY], &[("GDD_ENV", "prod")]);
+    let nodes = cluster(&[KEY], &[("GDD_ENV", "prod"), ("GDD_MANAGE_PASS", "sesame")]);
     nodes[0].get("/home?reader=ada", &["x-request-id: r-1"]);
     nodes[0].waterfall_with("missing", "ranking doesn't record");
     assert!(nodes[2].requests("")["detail"].as_str().unwrap().contains("GDD_RECORD=on"));

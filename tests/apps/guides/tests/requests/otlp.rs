@@ -63,6 +63,7 @@ fn a_collector_gets_the_spans_with_their_parents() {
             ("OTEL_BSP_SCHEDULE_DELAY", "50"),
             ("GDD_SERVICE_NAME", name),
             ("GDD_ENV", "prod"),
+            ("GDD_MANAGE_PASS", "sesame"),
         ]
     };
     let shelf = start(&program::new_ip(), None, &variables("shelf"));

@@ -123,7 +123,7 @@ fn pages_without_a_password_cause_a_warning_only_outside_development() {
         let variables =
             [("GDD_ROUTE_ROOT_PATH", "/api"), ("GDD_ENV", profile), ("GDD_MANAGE_PASS", password)];
         let log = Example::start_with(&variables).log();
-        assert_eq!(log.contains("/api/go-doudou/ answers this machine only"), warns, "{log}");
+        assert_eq!(log.contains("the management pages need a password"), warns, "{log}");
     }
 }
 

@@ -10,8 +10,7 @@ use crate::faults::process::{Target, WAIT_TIMEOUT, curl, curl_output};
 
 #[test]
 fn requests_with_a_foreign_host_or_a_sign_of_a_proxy_are_refused() {
-    let target = Target::start(&[("GDD_ENV", "prod")]);
-    assert!(target.log().contains("a proxy on this machine can open it to everyone"));
+    let target = Target::start(&[]);
     let url = format!("http://{}/go-doudou/config", target.address);
     for version in ["--http1.1", "--http2-prior-knowledge"] {
         assert_eq!(curl(&[version], &url), "200");

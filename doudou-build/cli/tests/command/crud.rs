@@ -17,15 +17,15 @@ fn conventions_are_honoured_or_their_tables_are_refused() {
             "`t_letter.del_flag`: #[dd(deleted = 2)]",
             "`t_unix.deletedAt`: #[dd(deleted = \"millis\")]",
             "NULL in `t_flag.deleted`",
-            "`t_flag.version` is an ordinary field",
+            "the stored value of `t_flag.version`",
             "responses omit `t_letter.user_pass`",
             "DELETE is permanent in `t_plain`:",
             "No routes for `t_word`",
-            "No routes for `t_empty`",
+            "No routes for `t_both`, `t_empty`",
         ],
     );
     assert_eq!(folder.run(0, "cd all/src/svc && echo *"), "flag.rs letter.rs plain.rs unix.rs\n");
-    assert_eq!(folder.read("all/src/domain/plain.rs").matches("serde(skip").count(), 1);
+    assert_eq!(folder.read("all/src/domain/plain.rs").matches("serde(skip").count(), 2);
     let requests = folder.read("all/src/svc/flag.rs");
     assert_has(&requests, &["CREATE_TIME.set(chrono::Utc::now().timestamp_millis())"]);
     assert_has(&folder.read("all/src/svc/letter.rs"), &["%F %T%.3f"]);
@@ -81,8 +81,8 @@ is_del INTEGER DEFAULT 0, deleted_on INTEGER DEFAULT 0 | (1, 1, 1700000000) | de
 deleted_at DATETIME, updated_at DATETIME |  | updated_at`: #[dd(set_on_delete)]
 deleted_at DATETIME, update_time INTEGER | (1, NULL, 1700000000000) | #[dd(set_on_delete = "millis")]
 deleted_at DATETIME, updated_at TEXT | (1, NULL, '2020-01-01T00:00:00Z') | a soft delete doesn't set
-tenant_id INTEGER |  | `tenant_id` may hold the tenant in `t`
-organizationId INTEGER |  | `organizationId` may hold the tenant in `t`
+tenant_id INTEGER |  | `t.tenant_id` may hold the tenant
+organizationId INTEGER |  | `t.organizationId` may hold the tenant
 "#;
 
 #[test]

@@ -104,7 +104,7 @@ fn becomes_a_service(server: &'static TestServer) {
         "CREATE TABLE t_item (shop varchar(9), code varbinary(4), stock int NOT NULL, version int, \
          PRIMARY KEY (shop, code)) ENGINE MyISAM; INSERT INTO t_item VALUES ('a', 'x', 5, NULL), ('b', 'x', 5, NULL)",
     );
-    folder.expect(0, "doudou crud item", &["Version `t_item.version`"]);
+    folder.expect(0, "doudou crud item", &["the stored value of `t_item.version`"]);
     folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),
@@ -265,11 +265,19 @@ fn generated_types_hide_passwords_and_require_whole_updates() {
 fn a_guessed_secret_is_omitted_unless_it_is_a_key_or_the_user_serves_it() {
     let mut folder = with_sqlite_file(
         "CREATE TABLE app (app_key TEXT PRIMARY KEY, credential TEXT, pin INT);
-         CREATE TABLE device (id INTEGER PRIMARY KEY, app_key TEXT REFERENCES app, authpass BLOB);",
+         CREATE TABLE device (id INTEGER PRIMARY KEY, app_key TEXT REFERENCES app, authpass BLOB);
+         CREATE TABLE invite (token TEXT PRIMARY KEY, note TEXT);",
     );
     let omitted = "responses omit `app.credential`, `device.authpass`: if it is no secret";
-    folder.expect(0, "doudou new shop --database *.db", &[omitted]);
+    folder.expect(0, "doudou new shop --database *.db", &[omitted, "No routes for `invite`"]);
     folder.enter("shop");
+    folder.expect(2, "doudou crud invite", &["a list would send its key `token`"]);
+    folder.replace(
+        "src/domain/invite.rs",
+        "    pub token",
+        "    // doudou: keep all\n    pub token",
+    );
+    folder.run(0, "doudou crud invite");
     folder.replace("src/domain/app.rs", "#[serde(skip)]", "// doudou: keep all");
     let output = folder.run(0, "doudou generate --check");
     assert!(!output.contains("warning"), "{output}");

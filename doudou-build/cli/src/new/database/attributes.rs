@@ -104,7 +104,8 @@ fn struct_attributes(item: &ItemStruct, fields: &[Field], case: Option<&str>) ->
             insertions.push(above(&start, "#[serde(skip)]"));
             findings::note(format!(
                 "responses omit {}: if it is no secret, replace its \
-                 `#[serde(skip)]` with `// doudou: keep all`",
+                 `#[serde(skip)]` with `// doudou: keep all`. Only names were judged, so review the other \
+                 columns",
                 field.place
             ));
         } else if field.is_binary() {

@@ -214,8 +214,9 @@ impl Recogniser {
         if let Some(position) = version_position(table, &resource.fields) {
             let field = &mut resource.fields[position];
             field.role = Role::Version;
-            findings::fact(format!(
-                "Version {}: a PUT must send the stored value, and raises it",
+            findings::note(format!(
+                "a PUT must send the stored value of {}, and raises it; if that is no version for \
+                 optimistic locking, see docs/guides/crud.md#version-columns",
                 field.place
             ));
         }

@@ -365,7 +365,9 @@ fn annotate_domain(
 
         let route = route_name(&file.name, &resources);
         let is_taken = |module: &str| resources.iter().any(|other| other.module == module);
-        match markers.and_then(|_| Resource::new(table, route, row.path, row.fields, is_taken)) {
+        let secret_key = row.fields.iter().find(|field| field.is_secret_key);
+        let checked = secret_key.map_or(markers, |field| Err(field.secret_key_refusal()));
+        match checked.and_then(|_| Resource::new(table, route, row.path, row.fields, is_taken)) {
             Ok(mut resource) => {
                 recogniser.stamp(table, &mut resource);
                 // This lets the generated test compare whole rows.

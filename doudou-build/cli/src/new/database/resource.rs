@@ -6,7 +6,7 @@ use doudou_text::windows::is_reserved_here;
 
 use super::conventions::place;
 use super::secrets;
-use crate::outcome::{Result, failure};
+use crate::outcome::{Failure, Result, failure};
 
 /// Names that the generated svc.rs uses for crates and modules.
 const RESERVED: &[&str] =
@@ -108,6 +108,8 @@ pub(super) struct Field {
     pub(super) searchable: bool,
     /// Whether responses omit the field, because it holds a password or another secret.
     pub(super) is_secret: bool,
+    /// Whether the field is a secret that responses can't omit, because it is the primary key.
+    pub(super) is_secret_key: bool,
     /// Whether the field's value can be a parameter in a URL.
     scalar: bool,
     /// Whether `None` can stand for a zero date.
@@ -219,6 +221,7 @@ impl Field {
         let column = &Column { nullable: is_option, ..column.clone() };
 
         let is_secret = secrets::is_secret(table, column, &ident_text(&ident));
+        let is_secret_key = secrets::is_secret_key(table, column, &ident_text(&ident));
         let scalar = is_scalar(column);
         let indexed = is_indexed(table, column);
         // A page token can't tell a zero date from null.
@@ -237,9 +240,19 @@ impl Field {
             column: column.clone(),
             searchable,
             is_secret,
+            is_secret_key,
             scalar,
             has_zero_dates,
         }
+    }
+
+    /// Returns the reason why a table with this field as a secret key gets no routes.
+    pub(super) fn secret_key_refusal(&self) -> Failure {
+        failure!(
+            "a list would send its key `{}`, which looks like a secret; to serve it, put \
+             `// doudou: keep all` on that field, and run `doudou crud`",
+            self.ident
+        )
     }
 
     /// Treats the field as a secret.

@@ -422,6 +422,10 @@ fn check_secrets(
         };
 
         let gets_attribute = insertions.iter().any(|(offset, _)| range.contains(offset));
+        let is_kept = source[range].contains("// doudou: keep");
+        if field.is_secret_key && !is_kept && !attributes::is_skipped(&written.attrs) {
+            return Err(field.secret_key_refusal());
+        }
         if attributes::is_skipped(&written.attrs) {
             field.hide();
             if field.role == Role::Ordinary {
@@ -431,7 +435,7 @@ fn check_secrets(
                 ));
             }
         } else if field.is_secret && !gets_attribute {
-            if !source[range].contains("// doudou: keep") {
+            if !is_kept {
                 return Err(failure!(
                     "responses would contain `{name}`; put `#[serde(skip)]` on that field, or \
                      `// doudou: keep all` if it is no secret"

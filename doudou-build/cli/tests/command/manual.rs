@@ -32,6 +32,7 @@ impl Reader {
         let capitalised = self.name[..1].to_uppercase() + &self.name[1..];
         let page = page.replace("bookshop", self.name).replace("Bookshop", &capitalised);
         let page = page.replace("6060", "{port}").replace("6061", &(self.port + 1).to_string());
+        let page = page.replace("6062", &(self.port + 2).to_string());
         let page = page.replace("localhost:8080", "localhost:{public}");
         let page = page.replace("{public}", &self.public_port().to_string());
         let page = page.replace("{port}", &self.port.to_string());
@@ -393,7 +394,7 @@ fn the_guide_on_releases_works() {
     let (both, end) =
         blocks.split_at(blocks.iter().position(|block| block.contains("kill %1")).unwrap());
     both.iter().for_each(|block| reader.follow_block(block));
-    let page = get(port + 1, "/go-doudou/tables").unwrap();
+    let page = get(port + 2, "/go-doudou/tables").unwrap();
     assert_has(
         &page,
         &["rename <code>price</code> to <code>cents</code>", "this one", "kept working for"],

@@ -149,7 +149,7 @@ fn a_mistake_in_a_profile_changes_nothing() {
 fn a_secret_loses_only_the_names_with_an_empty_value() {
     let folder = Folder::project("shop");
     folder.write(".env.prod.local", "OLD=\nNEW=2");
-    let data = secret(&[("OLD", "1"), ("OTHER", "1")]);
+    let data = secret(&[("GDD_MANAGE_PASS", "a"), ("OLD", "1"), ("OTHER", "1")]);
     let mut live = json!({"kind": "Secret", "metadata": {"name": "shop"}, "data": data});
     exists(&folder, &live);
     folder.expect(0, &format!("{PUSH} && doudou deploy"), &["differs from your files in NEW, OLD"]);
@@ -158,7 +158,7 @@ fn a_secret_loses_only_the_names_with_an_empty_value() {
     exists(&folder, &live);
     folder.expect(0, "doudou deploy", &["keeps OTHER"]);
     let copy = last(&folder, "Secret");
-    assert_eq!(copy["data"], secret(&[("NEW", "2"), ("OTHER", "1")]));
+    assert_eq!(copy["data"], secret(&[("GDD_MANAGE_PASS", "a"), ("NEW", "2"), ("OTHER", "1")]));
     assert_has(
         &last(&folder, "Deployment")["spec"].to_string(),
         &[&copy["metadata"]["name"].to_string()],

@@ -23,7 +23,7 @@ fn requests_are_listed_filtered_and_shown() {
     assert!(unknown.contains("no node remembers") && !unknown.contains("help:"), "{unknown}");
     // The password of `.env` isn't sent to an address from the command line.
     let elsewhere = format!("doudou requests --url 127.0.0.1:{port}");
-    folder.expect(2, &elsewhere, &["export the service's GDD_MANAGE_USER"]);
+    folder.expect(2, &elsewhere, &["export the service's GDD_MANAGE_PASS"]);
 
     let json =
         folder.run(0, &format!("GDD_MANAGE_USER=ada GDD_MANAGE_PASS=lovelace {elsewhere} --json"));

@@ -222,7 +222,7 @@ pub(crate) fn is_free(port: u16) -> bool {
 /// Returns the first of two free ports, below the range of outgoing connections.
 pub(crate) fn free_ports(from: u16) -> u16 {
     let from = from + u16::try_from(std::process::id() % 400).unwrap() * 2;
-    (from..20_000).find(|port| is_free(*port) && is_free(port + 1)).unwrap()
+    (from..20_000).find(|port| (0..3).all(|next| is_free(port + next))).unwrap()
 }
 
 #[track_caller]

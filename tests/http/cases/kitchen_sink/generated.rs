@@ -21,6 +21,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &["SELLER", "ADMIN"],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("change_price", "PUT", "/goods/{id}/price")
         .secured(
@@ -33,6 +34,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &["SELLER", "ADMIN"],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop"), ("audit", "full"), ("timeout", "1m30s")]),
     ::doudou_rt::Route::new("rename_good", "PATCH", "/goods/{id}")
         .secured(
@@ -45,6 +47,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop"), ("idempotent", "true")]),
     ::doudou_rt::Route::new("remove_good", "DELETE", "/goods/{id}")
         .secured(
@@ -57,6 +60,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &["ADMIN"],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("describe", "PUT", "/goods/{id}/description")
         .secured(
@@ -69,6 +73,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("import", "POST", "/import")
         .secured(
@@ -81,6 +86,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("add_pictures", "POST", "/goods/{id}/pictures")
         .secured(
@@ -93,6 +99,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("get_picture", "GET", "/goods/{id}/pictures/{name}")
         .annotated(&[("team", "shop")]),
@@ -108,6 +115,7 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("post_shapes", "POST", "/shapes")
         .secured(
@@ -120,9 +128,11 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("get_staff", "GET", "/staff")
         .secured(&[::doudou_rt::Scheme::Basic], &[])
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("get_me", "GET", "/me")
         .secured(
@@ -135,12 +145,18 @@ pub const ROUTES: &[::doudou_rt::Route] = &[
             ],
             &[],
         )
+        .with_variants(variant_problem)
         .annotated(&[("team", "shop")]),
     ::doudou_rt::Route::new("old_goods", "GET", "/v0/goods").annotated(&[("team", "shop")]),
 ];
 
 /// Finds the route and the path parameters of a request.
 static LOOKUP: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(ROUTES);
+
+/// Returns the response for a variant that an `Authenticate` has returned with `?`.
+fn variant_problem(error: &::doudou_rt::Error) -> ::core::option::Option<::doudou_rt::Problem> {
+    ::doudou_rt::codec::ErrorEnum::<crate::cases::kitchen_sink::svc::ShopError>::NEW.problem(error)
+}
 
 /// The index of each method in `ROUTES`.
 mod operation {

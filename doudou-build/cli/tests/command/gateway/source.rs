@@ -111,7 +111,8 @@ fn equal_enums_keep_the_codes_of_their_services() {
             r#"#[doudou_rt::service]
             #[envelope(keys(code = "code", message = "msg", data = "data"), success(code = 0, message = "ok"))]
             pub trait Api{code} {{ #[expose] async fn get_{package}(&self) -> Result<u8, ApiError>; }}
-            #[derive(doudou_rt::Problem)] pub enum ApiError {{ #[status(404, code = {code})] NotFound }}"#
+            #[derive(thiserror::Error, doudou_rt::Problem)]
+            pub enum ApiError {{ #[error("missing")] #[status(404, code = {code})] NotFound }}"#
         );
         folder.write(&format!("{package}/src/svc.rs"), &source);
     }

@@ -376,7 +376,8 @@ async fn downloads_arrive_as_they_were_returned() {
         for seed in 0..ROUNDS {
             let dice = &mut Dice::new(3000 + seed);
             let id = u64::random(dice);
-            let name = dice.text("aé中 /?#%.", 3, 9);
+            // The name of a file can't leave its folder.
+            let name = format!("a{}", dice.text("aé中 /?#%.", 3, 9)).replace("/..", "/a.");
             setup.set(seed);
             let answer = setup.client.get_picture(id, name.clone()).await;
             setup.assert_given((id, name));

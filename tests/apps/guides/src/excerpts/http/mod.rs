@@ -58,6 +58,9 @@ pub trait Kept {
 
     #[post("/webhooks")]
     async fn create_webhook(&self, url: String) -> Result<Webhook>;
+
+    #[undecided_access]
+    async fn list_titles(&self) -> Result<Vec<String>>;
 }
 
 async fn serve_with_middleware(service: impl Service) -> Result<()> {

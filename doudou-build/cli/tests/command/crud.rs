@@ -45,7 +45,10 @@ fn conventions_are_honoured_or_their_tables_are_refused() {
     folder.expect(
         0,
         "doudou crud flag both --live is_del=0",
-        &["`t_both.is_del`: #[dd(deleted = 1)]", "`t_both.deleted_at`: #[dd(deleted = \"time\")]"],
+        &[
+            "`t_both.is_del`, `t_flag.deleted`: #[dd(deleted = 1)]",
+            "`t_both.deleted_at`: #[dd(deleted = \"time\")]",
+        ],
     );
     assert_eq!(folder.read("src/svc/flag.rs"), requests);
     assert_has(&folder.read("src/domain/flag.rs"), &["#[dd(deleted = 1)]"]);

@@ -434,7 +434,7 @@ impl Scope<'_> {
             let tokens = tokens::split(sql, self.dialect.syntax());
             // SQLite's `x IN name` needs no keyword of a query.
             tokens.iter().any(|token| token.is("SELECT TABLE"))
-                || !Landmarks(&tokens).tables().is_empty()
+                || Landmarks(&tokens).tables().iter().any(|(at, _)| tokens[*at].name().is_some())
         };
         if tables.iter().any(|shape| shape.tenant().is_some()) && has_subquery() {
             self.builder.has_raw_query.store(true, Ordering::Relaxed);

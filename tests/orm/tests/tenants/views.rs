@@ -52,6 +52,10 @@ async fn a_tenant_cannot_read_a_view_with_the_rows_of_all() {
             fails!(db.count(Condition::<Ticket>::raw("id IN numbers", ())), Error::Unsupported(_));
         }
 
+        // A search mode is no subquery, so a column may have the name of a tenant table.
+        let search = Condition::<Ticket>::raw("MATCH(comment) AGAINST ('a' IN BOOLEAN MODE)", ());
+        assert!(!db.count(search).await.unwrap_err().to_string().contains("without its tenant"));
+
         let typed = || db.count(Condition::<Ticket>::raw("id IN (SELECT id FROM later)", ()));
         db.query::<i64>("SELECT id FROM later", ()).await.unwrap_err();
         typed().await.unwrap_err();
@@ -71,8 +75,12 @@ async fn a_view_counts_although_the_account_cannot_read_the_one_inside_on_postgr
     let server = &postgres_server::servers()[0];
     let database = server.database("views").await;
     with_views(&database.url).await;
-    let account = database.account("GRANT SELECT ON nested, ticket TO {}").await;
+    let namesakes = "CREATE TABLE totals (n bigint); CREATE SCHEMA reporting; \
+                     CREATE VIEW reporting.totals AS SELECT org FROM ticket";
+    database.run(namesakes).await.unwrap();
+    let account = database.account("GRANT SELECT ON nested, ticket, totals TO {}").await;
     let db = connect(&account, &[]).await.tenant(1);
     assert_eq!(db.count(ticket::all()).await.unwrap(), 2);
+    db.query::<i64>("SELECT n FROM totals", ()).await.unwrap();
     fails!(db.query::<i64>("SELECT id FROM nested", ()), Error::Unsupported(_), "reads `ticket`");
 }

@@ -43,7 +43,8 @@ use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
 use soft_delete::{Marker, warn_of_marker};
 
 const UNPROTECTED: &str = "the API reads and changes all rows, so it starts only in development \
-    until you say who may call it: `#[security(bearer)] #[roles(\"ADMIN\")]`, or `#[security(none)]`";
+    until you say who may call it: replace `#[undecided_access]` with \
+    `#[security(bearer)] #[roles(\"ADMIN\")]`, or with `#[security(none)]`";
 
 const BOOKKEEPING: &str = "it is the bookkeeping of a framework or a migration tool";
 

@@ -250,7 +250,7 @@ impl Field {
     pub(super) fn secret_key_refusal(&self) -> Failure {
         failure!(
             "a list would send its key `{}`, which looks like a secret; to serve it, put \
-             `// doudou: keep all` on that field, and run `doudou crud`",
+             `// doudou: keep all` on that field, and name the table to `doudou crud`",
             self.ident
         )
     }

@@ -379,11 +379,16 @@ impl Dialect for PostgresDialect {
     }
 
     fn views(&self) -> &'static str {
+        // A view that the account can't read matters only inside another view.
         "SELECT DISTINCT v.relname::text, 'FROM ' || quote_ident(t.relname) FROM pg_catalog.pg_class v \
          JOIN pg_catalog.pg_rewrite r ON ev_class = v.oid \
          JOIN pg_catalog.pg_depend ON (classid, objid) = (r.tableoid, r.oid) \
          JOIN pg_catalog.pg_class t ON (refclassid, refobjid) = (t.tableoid, t.oid) \
-         WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384"
+         WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384 \
+         AND (has_any_column_privilege(v.oid, 'SELECT') OR EXISTS (\
+         SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_rewrite o \
+         ON (d.classid, d.objid) = (o.tableoid, o.oid) \
+         WHERE (d.refclassid, d.refobjid) = (v.tableoid, v.oid) AND o.ev_class <> v.oid))"
     }
 
     fn view_columns(&self) -> &'static str {

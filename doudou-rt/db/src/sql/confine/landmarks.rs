@@ -221,7 +221,11 @@ impl Landmarks<'_> {
             level.is_enclosed = true;
             return Some(Role::Merged);
         }
-        if self.is(at, "TABLE IN EXISTS") && !is_call && !self.follows(at, ". AS LOCK")
+        let is_search_mode = self.is(at + 1, "BOOLEAN NATURAL") && self.is(at + 2, "MODE LANGUAGE");
+        if self.is(at, "TABLE IN EXISTS")
+            && !is_call
+            && !is_search_mode
+            && !self.follows(at, ". AS LOCK")
             || is("TRUNCATE COPY HANDLER") && self.starts_statement(at)
         {
             return Some(Role::Other);

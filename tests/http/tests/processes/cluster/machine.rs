@@ -58,7 +58,7 @@ impl Machine {
         assert!(output.status.success(), "{script}: {output:?}");
     }
 
-    /// Starts a node with the defaults and the given `NAME=value` words.
+    /// Starts a node with the defaults of production, without a key, and with the given `NAME=value` words.
     pub(crate) fn node(&self, settings: &str) -> Program {
         let mut node = self.spawn(settings);
         node.wait_for_log(" started in ");
@@ -71,7 +71,9 @@ impl Machine {
         program::start(
             &mut self.command(env!("CARGO_BIN_EXE_cluster-node")),
             program::home(env!("CARGO_TARGET_TMPDIR"), "cluster"),
-            [PATH, ("GDD_MODE", "micro")].into_iter().chain(settings),
+            [PATH, ("GDD_MODE", "micro"), ("GDD_ENV", "prod"), ("GDD_MEM_UNENCRYPTED", "on")]
+                .into_iter()
+                .chain(settings),
         )
     }
 }

@@ -47,8 +47,8 @@ fn joins_and_leaves_are_logged_unless_disabled() {
 }
 
 #[test]
-fn an_exposed_node_without_a_key_logs_a_warning() {
-    let open = [("GDD_HOST", ""), ("GDD_MEM_PORT", "")];
+fn in_development_an_exposed_node_without_a_key_logs_a_warning() {
+    let open = [("GDD_HOST", "0.0.0.0"), ("GDD_MEM_PORT", "")];
     let warned = Node::spawn(&new_ip(), "a", "", &open);
     let key =
         [open[0], open[1], ("GDD_MEM_SECRET_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")];

@@ -70,11 +70,11 @@ fn the_start_shows_a_banner_the_routes_the_address_and_the_time() {
 
 #[test]
 fn ignored_parameters_of_the_database_url_are_logged() {
-    let url = "mysql:///shop?socket=missing&sslaccept=strict&statement-cache-capacity=5";
+    let url = "mysql:///shop?socket=missing&pool=5&statement-cache-capacity=5";
     let mut example = Example::spawn(home(), &[("DATABASE_URL", url)]);
     assert_eq!(example.exit_code(), Some(1));
     let errors = example.output("stderr");
-    for name in ["`sslaccept`", "`statement-cache-capacity`"] {
+    for name in ["`pool`", "`statement-cache-capacity`"] {
         assert!(
             errors.lines().any(|line| line.contains("WARN") && line.contains(name)),
             "{errors}"

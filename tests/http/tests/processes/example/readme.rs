@@ -134,7 +134,7 @@ fn check(readme: &Path) -> usize {
             run(step, &example)
         } else if step.starts_the_example() {
             let port = example.address.split_once(':').unwrap().1;
-            example.log().replace(&format!("localhost:{port}"), ADDRESS)
+            example.log().replace(&format!("127.0.0.1:{port}"), "127.0.0.1:6060")
         } else {
             continue;
         };

@@ -315,6 +315,8 @@ class Scenario:
     def a_deployment_of_the_released_version_is_taken_over(self):
         [image] = re.findall(r"image: (\S+)", Path("stock/stock_deployment.yaml").read_text())
         released = (HERE / "released_deployment.yaml").read_text().replace("IMAGE", image).replace('"5s"', '"0s"')
+        # The image has a debug build, which would listen on loopback without a profile.
+        released = released.replace("- { name: GDD_PORT", '- { name: GDD_ENV, value: "prod" }\n            - { name: GDD_PORT')
         Path("stock/stock_deployment.yaml").write_text(released)
         self.kubectl("delete secret stock")
         self.kubectl("apply -f stock/stock_deployment.yaml")

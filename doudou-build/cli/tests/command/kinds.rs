@@ -172,7 +172,7 @@ pub struct Author {
     let modules = folder.read("src/domain/mod.rs");
     folder.write("src/domain/mod.rs", &(modules + "\nmod author;\npub use author::Author;\n"));
     let is_secured = ["imported", "rented"].contains(&name);
-    let access = if is_secured { "every authenticated caller" } else { "for any caller" };
+    let access = if is_secured { "every authenticated caller" } else { "say who may call it" };
     folder.expect(0, "doudou crud Author", &[access]);
     assert_has(&folder.read("src/svc.rs"), &["async fn list_author("]);
 }

@@ -241,7 +241,7 @@ def upgrade(lab):
     shell("doudou deploy -p orders", "doudou rollback -p orders", code=2)
     assert ("v1", "first", "typo") not in lab.releases("orders")
     lab.configure("orders", "second", "new")
-    shell("doudou deploy -p orders", "Changed DB_PASSWD in the secret orders")
+    shell("doudou deploy -p orders", "Changed DB_PASSWD, GDD_MANAGE_PASS in the secret orders")
     assert lab.releases("orders") == {("v2", "second", "new")}
     for version in ["v1", "v0"]:
         shell("doudou rollback -p orders")

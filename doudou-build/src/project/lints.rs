@@ -123,5 +123,12 @@ fn groups(program: &str) -> Option<BTreeMap<String, Vec<String>>> {
             groups.insert(name.to_owned(), lints.split(", ").map(str::to_owned).collect());
         }
     }
+    // The help doesn't list this group, which consists of these five.
+    let parts = ["complexity", "correctness", "perf", "style", "suspicious"];
+    let parts = parts.iter().filter_map(|part| groups.get(&format!("clippy::{part}")));
+    let all: Vec<String> = parts.flatten().cloned().collect();
+    if !all.is_empty() {
+        groups.insert("clippy::all".to_owned(), all);
+    }
     Some(groups)
 }

@@ -1,4 +1,4 @@
-//! Who may call a deployed service and see its management pages.
+//! Refuses to deploy undecided access, and finds the services that need a management password.
 
 use std::fs;
 

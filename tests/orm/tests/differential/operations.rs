@@ -299,10 +299,13 @@ fn tolerance(pair: &Pair, size: BigDecimal) -> BigDecimal {
     if is_exact { 0.into() } else { size / 1_000_000 }
 }
 
-/// Whether a sum of this size overflows in the read that checks it, behind MySQL Router. Version
-/// 9.7.4 closes the connection if an error follows the columns of a prepared statement's result.
-fn overflows_behind_router(size: &BigDecimal) -> bool {
-    std::env::var_os("DOUDOU_ROUTER").is_some() && *size > i64::MAX
+/// Whether a sum overflows in the read that checks it, behind MySQL Router. Version 9.7.4 closes the
+/// connection if an error follows the columns of a prepared statement's result.
+fn overflows_behind_router(pair: &Pair, largest: &BigDecimal, lowest: &BigDecimal) -> bool {
+    // MySQL computes in the sign of the column.
+    let is_unsigned = pair.is_on("bit year") || pair.ty.contains("unsigned");
+    let overflows = *largest > i64::MAX || is_unsigned && *lowest < 0;
+    std::env::var_os("DOUDOU_ROUTER").is_some() && overflows
 }
 
 /// Adds to a column. Each database does it to all rows or none, and they stay readable.
@@ -324,6 +327,8 @@ async fn increase(
     let largest =
         model.values().filter_map(|row| number(&row.values[at])).map(|number| number.abs()).max();
     let largest = largest.unwrap_or_default() + size.abs();
+    let lowest = model.values().filter_map(|row| number(&row.values[at])).min();
+    let lowest = lowest.unwrap_or_default() + if is_down { -&size } else { size.clone() };
     for Subject { name, db } in subjects {
         let case = format!(
             "{pair:?} in {name}, {step:?}: {:?}",
@@ -331,7 +336,9 @@ async fn increase(
         );
         let undone = db.transaction(async |db| {
             let result = db.update_where(ID.gt(0), step.clone()).await;
-            if overflows_behind_router(&largest) && matches!(result, Err(Error::Connection(_))) {
+            if overflows_behind_router(pair, &largest, &lowest)
+                && matches!(result, Err(Error::Connection(_)))
+            {
                 return Err(Error::Aborted);
             }
             assert!(

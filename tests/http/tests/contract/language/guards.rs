@@ -51,3 +51,31 @@ async fn undecided_access_stops_the_start_outside_development() {
         "{error}"
     );
 }
+
+#[test]
+fn beside_another_service_only_the_enums_that_an_authenticator_names_are_read() {
+    let service = |name: &str| {
+        format!(
+            "#[doudou_rt::service]
+            #[security(bearer)] pub trait {name} {{ async fn get_a(&self) -> doudou_rt::Result<()>; }}"
+        )
+    };
+    let error =
+        |name: &str| format!("#[derive(Error, Problem)] pub enum {name} {{ #[status(401)] A }}\n");
+    let [home, out] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    std::fs::create_dir(home.path().join("src")).unwrap();
+    for (file, text) in [
+        ("lib", "pub mod auth; pub mod errors; pub mod shop; pub mod stock;".to_owned()),
+        ("auth", "use crate::errors::LoginError; impl Authenticate for Auth {}".to_owned()),
+        ("errors", error("LoginError") + &error("Login")),
+        ("shop", service("Shop")),
+        ("stock", service("Stock")),
+    ] {
+        std::fs::write(home.path().join(format!("src/{file}.rs")), text).unwrap();
+    }
+    let builder = doudou_build::configure().root(home.path()).out_dir(out.path());
+    builder.try_compile("src/shop.rs").unwrap();
+    let code = std::fs::read_to_string(out.path().join("shop.rs")).unwrap();
+    assert!(code.contains("ErrorEnum::<crate::errors::LoginError>"), "{code}");
+    assert!(!code.contains("ErrorEnum::<crate::errors::Login>"), "{code}");
+}

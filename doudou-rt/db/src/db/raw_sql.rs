@@ -201,10 +201,6 @@ impl Session<'_> {
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
         let result = self.checkout.connection()?.run_script(script).await;
         self.record("", sql, start, result.is_ok());
-        // The name may be that of a view that is created later.
-        if has_new_name && result.is_err() {
-            known.views.clear();
-        }
-        result
+        result.inspect_err(|_| self.doubt_views(has_new_name))
     }
 }

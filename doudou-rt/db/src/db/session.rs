@@ -56,11 +56,7 @@ impl Session<'_> {
         recording::begin_statement(self.builder.can.name, text.as_str(), start);
         let result = self.checkout.connection()?.run(statement, fetch).await;
         self.record(table, text.as_str(), start, result.is_ok());
-        // The name may be that of a view that is created later.
-        if has_new_name && result.is_err() {
-            self.shared.tenant_tables.views.clear();
-        }
-        result
+        result.inspect_err(|_| self.doubt_views(has_new_name))
     }
 
     /// Runs a query of the catalogue that the caller hasn't asked for.

@@ -45,6 +45,14 @@ impl Session<'_> {
         Ok(has_new_name)
     }
 
+    /// Forgets the findings after a statement has failed, if it had a new name. That name may be the
+    /// one of a view that is created later.
+    pub(super) fn doubt_views(&self, has_new_name: bool) {
+        if has_new_name {
+            self.shared.tenant_tables.views.clear();
+        }
+    }
+
     /// Looks a name up in the catalogue.
     async fn examine(&mut self, name: &str) -> Result<Finding> {
         let known = &self.shared.tenant_tables;

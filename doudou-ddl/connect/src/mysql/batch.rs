@@ -192,9 +192,9 @@ fn split(sql: &str) -> Vec<&str> {
                 depth += 1;
             }
         } else if token.is("END") {
-            // The `END` of a `CASE` expression follows a value. `END IF` and `END CASE` close no
-            // `BEGIN` either.
-            let closes_block = follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE");
+            // The `END` of a `CASE` expression follows a value. `END IF` and the end of a loop
+            // close no `BEGIN` either.
+            let closes_block = follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE WHILE LOOP");
             if closes_block {
                 depth -= 1;
             }
@@ -227,7 +227,8 @@ mod tests {
     #[test]
     fn statements_are_split_outside_of_texts_and_trigger_bodies() {
         let trigger = " CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW BEGIN IF NEW.begin THEN \
-                       SET NEW.b = CASE WHEN 1 THEN 2 END; END IF; END";
+                       SET NEW.b = CASE WHEN 1 THEN 2 END; END IF; \
+                       WHILE 0 DO SET @a = 1; END WHILE; l: LOOP LEAVE l; END LOOP; END";
         let all = ["SELECT ';', `;`", " BEGIN", trigger, "\nUNLOCK TABLES"];
         assert_eq!(split(&(all.join(";") + "; ")), all);
     }

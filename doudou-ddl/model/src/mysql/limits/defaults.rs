@@ -278,7 +278,7 @@ fn is_clock(text: &str) -> bool {
         Some([hours, minutes]) => *hours <= 838 && *minutes < 60,
         Some([hours, minutes, seconds]) => *hours <= 838 && *minutes < 60 && *seconds < 60,
         Some([days, hours, minutes, seconds]) => {
-            days * 24 + hours <= 838 && *minutes < 60 && *seconds < 60
+            u64::from(*days) * 24 + u64::from(*hours) <= 838 && *minutes < 60 && *seconds < 60
         }
         _ => false,
     }
@@ -317,6 +317,7 @@ mod tests {
             ("12:60", false),
             ("235959", true),
             ("1 10:00:00", true),
+            ("178956971 00:00:00", false),
             ("noon", false),
         ] {
             assert_eq!(is_clock(text), fits, "{text}");

@@ -55,7 +55,10 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
             return Err(cursor.error_at(message, offset));
         }
         "tinytext" => ColumnType::Text(Size::Tiny),
-        "text" => ColumnType::Text(Size::Normal),
+        // A character of utf8mb4 has up to 4 bytes.
+        "text" => {
+            ColumnType::Text(size(cursor.length()?.map(|length: u32| length.saturating_mul(4))))
+        }
         "mediumtext" => ColumnType::Text(Size::Medium),
         "longtext" => ColumnType::Text(Size::Long),
         "long" if cursor.word("varbinary") => ColumnType::Blob(Size::Medium),
@@ -64,7 +67,7 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
             ColumnType::Text(Size::Medium)
         }
         "tinyblob" => ColumnType::Blob(Size::Tiny),
-        "blob" => blob(cursor.length()?),
+        "blob" => ColumnType::Blob(size(cursor.length()?)),
         "mediumblob" => ColumnType::Blob(Size::Medium),
         "longblob" => ColumnType::Blob(Size::Long),
         "date" => ColumnType::Date,
@@ -158,14 +161,14 @@ fn required_length(cursor: &mut Cursor<'_>) -> Result<u32, SqlError> {
     }
 }
 
-/// Returns the smallest type that holds `blob(bytes)`. A length of 0 is like none.
-fn blob(bytes: Option<u32>) -> ColumnType {
-    ColumnType::Blob(match bytes {
+/// Returns the smallest size of a text or a blob that holds `bytes`. A length of 0 is like none.
+fn size(bytes: Option<u32>) -> Size {
+    match bytes {
         Some(1..=0xff) => Size::Tiny,
         None | Some(0..=0xffff) => Size::Normal,
         Some(..=0xff_ffff) => Size::Medium,
         Some(_) => Size::Long,
-    })
+    }
 }
 
 fn fractional_digits(cursor: &mut Cursor<'_>) -> Result<u8, SqlError> {
@@ -327,6 +330,8 @@ mod tests {
             ("character varying ( 9 )", "varchar(9)"),
             ("bit", "bit(1)"),
             ("blob(70000)", "mediumblob"),
+            ("text(1000)", "text"),
+            ("text(20000)", "mediumtext"),
             ("datetime(0)", "datetime"),
             ("year(4)", "year"),
             ("GEOMCOLLECTION", "geometrycollection"),

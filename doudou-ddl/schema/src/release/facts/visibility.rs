@@ -104,12 +104,14 @@ impl Grants {
             // A line has the form `GRANT rights ON database.table TO account`.
             let Some((grant, _account)) = line.split_once(" TO ") else { continue };
             let Some((rights, place)) = grant.split_once(" ON ") else { continue };
-            let place = place.replace(['`', '\\'], "");
-            let Some((database_pattern, granted_table)) = place.split_once('.') else { continue };
+            let place = place.replace('`', "");
+            let Some((granted_database, granted_table)) = place.split_once('.') else { continue };
 
-            let covers_database = match database_pattern.split_once(['%', '*']) {
-                Some((start, end)) => database.starts_with(start) && database.ends_with(end),
-                None => same_name(database, database_pattern),
+            // Only a grant on a whole database has wildcards.
+            let covers_database = match (granted_database, granted_table) {
+                ("*", _) => true,
+                (pattern, "*") => is_like(&letters(database), &letters(pattern)),
+                (name, _) => same_name(database, name),
             };
             let covers_table = granted_table == "*"
                 || self.naming.parse(granted_table) == self.naming.parse(table);
@@ -119,5 +121,49 @@ impl Grants {
             }
         }
         false
+    }
+}
+
+fn letters(name: &str) -> Vec<char> {
+    name.to_lowercase().chars().collect()
+}
+
+/// Whether a name matches a pattern of SQL's `LIKE`.
+fn is_like(name: &[char], pattern: &[char]) -> bool {
+    match (name, pattern) {
+        (_, ['%', rest @ ..]) => (0..=name.len()).any(|skipped| is_like(&name[skipped..], rest)),
+        ([first, others @ ..], ['\\', escaped, rest @ ..]) => {
+            first == escaped && is_like(others, rest)
+        }
+        ([first, others @ ..], [wanted, rest @ ..]) => {
+            (*wanted == '_' || first == wanted) && is_like(others, rest)
+        }
+        _ => name.is_empty() && pattern.is_empty(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::naming::Case;
+
+    #[test]
+    fn a_grant_on_a_database_is_a_pattern() {
+        for (place, gives) in [
+            ("*.*", true),
+            ("`my_shop_1`.*", true),
+            (r"`my\_shop\_1`.*", true),
+            ("`my_shop__`.*", true),
+            (r"`my\_%\_%`.*", true),
+            ("`%shop%`.*", true),
+            (r"`my\_shop\_\_`.*", false),
+            ("`my_shop`.*", false),
+            ("`my_shop_1`.`item`", true),
+            ("`my_shop__`.`item`", false),
+        ] {
+            let lines = vec![format!("GRANT SELECT, TRIGGER ON {place} TO `app`@`%`")];
+            let grants = Grants { lines, naming: Naming::flat(Case::Sensitive) };
+            assert_eq!(grants.give("TRIGGER", "my_shop_1", "item"), gives, "{place}");
+        }
     }
 }

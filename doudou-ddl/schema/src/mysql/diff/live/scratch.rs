@@ -42,7 +42,10 @@ pub(crate) async fn validate(
     let mut refusals = Vec::new();
     for table in tables_to_try(plan, declared, &server) {
         let create = create_copy(table, &server);
-        reserve(connection).await;
+        if !reserve(connection).await {
+            connection.warn(format!("continuing without {DOING}: `{SCRATCH}` can't be reserved"));
+            break;
+        }
         // The batch stops at its first error, so nothing is created that can't be dropped.
         let answer = connection.query(format!("{remove}; {create}; {remove}")).await;
         release(connection).await;

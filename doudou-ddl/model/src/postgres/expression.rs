@@ -108,9 +108,10 @@ impl<'a> Position<'a> {
         self.token(offset) == Some(&Token::Symbol(symbol))
     }
 
-    /// Whether the token at `offset` is a keyword for the current time.
+    /// Whether the token at `offset` is a keyword for the current time, or becomes one.
     fn is_clock(self, offset: isize) -> bool {
-        let clocks = ["current_timestamp", "current_date", "current_time", "localtimestamp"];
+        let clocks =
+            ["current_timestamp", "current_date", "current_time", "localtimestamp", "curdate"];
         self.token(offset).is_some_and(|token| clocks.iter().any(|clock| token.is_word(clock)))
     }
 
@@ -153,7 +154,8 @@ fn translate_function(function: &str, has_arguments: bool) -> Option<&'static st
         "uuid_to_bin" => "",
         // PostgreSQL's `now` takes no precision.
         "now" | "utc_timestamp" if has_arguments => "CURRENT_TIMESTAMP",
-        "curdate" | "utc_timestamp" => "now",
+        "utc_timestamp" => "now",
+        "curdate" => "CURRENT_DATE",
         "ifnull" => "coalesce",
         "rand" => "random",
         _ => return None,
@@ -182,6 +184,7 @@ mod tests {
         for (written, expected) in [
             ("(`a b` > 0) -- why", Some("\"a b\" > 0")),
             ("done = 1 OR dueAt < CURRENT_DATE()", Some("done = '1' OR \"dueAt\" < CURRENT_DATE")),
+            ("dueAt >= curdate()", Some("\"dueAt\" >= CURRENT_DATE")),
             ("UUID_TO_BIN(UUID())", Some("gen_random_uuid()")),
             ("a = '`;(' || $x$;$x$ || E'\\';'", Some("a = '`;(' || $x$;$x$ || E'\\';'")),
             ("a); DROP TABLE t; SELECT (1", None),

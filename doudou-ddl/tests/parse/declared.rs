@@ -214,7 +214,7 @@ fn a_length_in_bytes_in_a_fill_is_a_warning() {
 }
 
 #[test]
-fn a_stored_number_that_depends_on_a_position_is_a_warning() {
+fn a_stored_number_that_depends_on_a_position_is_an_error() {
     for (item, expected) in [
         ("#[repr(i32)] pub enum State { Open, Done }", 1),
         ("#[repr(i32)] pub enum State { Open = 1, Done }", 1),
@@ -224,7 +224,13 @@ fn a_stored_number_that_depends_on_a_position_is_a_warning() {
     ] {
         let domain =
             format!("{item} #[derive(Table)] pub struct A {{ a: State, b: Option<State> }}");
-        assert_eq!(count_warnings(&domain, "follows from its position"), [expected; 3], "{item}");
+        let found = read(&domain, Kind::MySql).diagnostics;
+        assert_eq!(
+            found.to_string().matches("follows from its position").count(),
+            expected,
+            "{item}"
+        );
+        assert_eq!(found.has_errors(), expected > 0, "{item}");
     }
 }
 

@@ -107,10 +107,7 @@ fn read_struct(module: ModuleId, item: &ItemStruct) -> Definition {
 fn read_enum(module: ModuleId, item: &ItemEnum) -> Definition {
     let values = types::read_enum(item);
 
-    let mut problems = Vec::new();
-    if let Some(warning) = types::implicit_number(module, item) {
-        problems.push(warning);
-    }
+    let mut problems = Vec::from_iter(types::implicit_number(module, item));
     let renamed_labels = types::renamed_labels(module, item, &mut problems);
 
     let kind = Kind::Enum { values, reads_zero: types::reads_zero(item), renamed_labels };

@@ -392,7 +392,7 @@ pub(super) fn reads_zero(item: &ItemEnum) -> Option<bool> {
     }))
 }
 
-/// Warns if an enum is stored as a number that depends on the position of a variant.
+/// Refuses an enum that is stored as a number which depends on the position of a variant.
 pub(super) fn implicit_number(module: ModuleId, item: &ItemEnum) -> Option<Problem> {
     representation(item)?;
     let mut variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
@@ -402,7 +402,7 @@ pub(super) fn implicit_number(module: ModuleId, item: &ItemEnum) -> Option<Probl
          inserted or removed before it changes the meaning of the stored rows"
     );
     let help = "give each variant its present number, as in `Open = 0, Closed = 1`";
-    Some(Problem::warning(SourceSpan::new(module, name.span()), message).help(help))
+    Some(Problem::error(SourceSpan::new(module, name.span()), message).help(help))
 }
 
 /// Returns the name of an enum's type, if the enum is stored by its labels.

@@ -10,6 +10,11 @@ use crate::{Declaration, Zone, ZoneMismatch};
 /// A regular expression for the names of the columns that record a write, and so hold no future time.
 pub(crate) const STAMPS: &str = "^(gmt_)?(creat|updat|modif|insert)";
 
+/// The number of rows that are read from the end of each table.
+pub(crate) const NEWEST_ROWS: usize = 10;
+/// The most tables that are read if the caller names none.
+pub(crate) const MAX_UNNAMED_TABLES: usize = 32;
+
 /// The most columns that a warning names.
 const MAX_NAMED_COLUMNS: usize = 5;
 
@@ -26,7 +31,7 @@ pub(crate) struct Mismatch<'a> {
     signs: Vec<String>,
     /// The advice, as whole sentences.
     cures: Vec<String>,
-    /// Whether stored rows are among the signs.
+    /// Whether stored rows are among the signs, and more than one odd row.
     is_in_rows: bool,
 }
 
@@ -41,16 +46,22 @@ impl<'a> Mismatch<'a> {
         self.cures.extend(cures);
     }
 
-    /// Takes the newest time of some columns, in minutes from the present time in UTC. A time in the
-    /// future is a sign if some zone explains it. Only the first such column is reported.
-    pub(crate) fn add_rows(&mut self, columns: impl IntoIterator<Item = (String, i64)>) {
+    /// Takes the times in the newest rows of some tables, each with its column and in minutes from
+    /// the present time in UTC. A time in the future is a sign if some zone explains it. Only the
+    /// first such time is reported.
+    pub(crate) fn add_rows(&mut self, times: &[(String, i64)]) {
         let now = Timestamp::now().as_second();
-        let first_in_future = columns
-            .into_iter()
-            .find_map(|(column, minutes)| Some((column, self.seconds_ahead(now, minutes)?)));
-        let Some((column, seconds)) = first_in_future else { return };
+        let mut in_future = Vec::new();
+        for (column, minutes) in times {
+            if let Some(seconds) = self.seconds_ahead(now, *minutes) {
+                in_future.push((column, seconds));
+            }
+        }
+        let Some(&(column, seconds)) = in_future.first() else { return };
 
-        self.is_in_rows = true;
+        // One such row among ordinary ones may be a mistake. The only row of a table has no others.
+        let rows_of_its_table = times.iter().filter(|(other, _)| other == column).count();
+        self.is_in_rows = in_future.len() > 1 || rows_of_its_table == 1;
         let signed_hours = offset_text(seconds);
         let hours = &signed_hours[1..];
         self.signs.push(format!("the newest time in `{column}` is {hours} hours in the future"));

@@ -6,6 +6,7 @@ pub struct ZoneMismatch {
     /// The contradictions and their cures.
     pub text: String,
     /// Whether no zone is declared, and stored rows show that it isn't UTC. A write would then put
-    /// UTC beside them. The server's zone alone is no such proof: it describes most laptops.
+    /// UTC beside them. One odd row is no such proof, nor is the server's zone alone, which describes
+    /// most laptops.
     pub needs_declaration: bool,
 }

@@ -150,7 +150,7 @@ impl<'a> Session<'a> {
 
     /// Warns if the server, the rows or the records contradict the time zone.
     async fn check_zone(&self, connection: &mut Connection) -> Result<(), Failure> {
-        warn(connection.zone_mismatch().await.map(|mismatch| mismatch.text));
+        warn(connection.zone_mismatch(None).await.map(|mismatch| mismatch.text));
         let caller = Caller { service: "", prefix: &self.prefix, tables: &[] };
         // A command such as `inspect` needs no right to read the records.
         if let Ok(comparison) = zones::compare(connection, self.database()?, caller).await {

@@ -3,12 +3,13 @@
 //! Two programs agree on a `datetime` if they store the same zone. On a `timestamp` they agree only
 //! if their sessions have the same zone too, because the server converts it by that.
 
+use doudou_model::declared::TableName;
 use doudou_model::mysql::sql::{identifier, string};
 
 use super::ConnectOptions;
 use super::batch::{Batcher, Row};
 use super::zone::{Clock, offsets};
-use crate::mismatch::{Mismatch, STAMPS};
+use crate::mismatch::{MAX_UNNAMED_TABLES, Mismatch, NEWEST_ROWS, STAMPS};
 use crate::zone::{UNKNOWN_NAME, coming_year, offset_text, offsets_text};
 use crate::{Zone, ZoneMismatch};
 
@@ -18,12 +19,14 @@ const MOVES: &str = "which moves the times that they have written into `timestam
 /// Returns a warning if the sessions of other programs or the newest rows contradict the zone,
 /// unless the zone is confirmed. A failed query doesn't count as a contradiction.
 ///
-/// `usual_zone` is the `time_zone` that the session had after its login.
+/// `usual_zone` is the `time_zone` that the session had after its login. The rows are those of
+/// `tables`, or of some tables of the database if that is `None`.
 pub async fn zone_mismatch(
     batcher: &mut Batcher,
     clock: Option<&Clock>,
     usual_zone: &str,
     options: &ConnectOptions,
+    tables: Option<&[TableName]>,
 ) -> Option<ZoneMismatch> {
     let zone = &options.time_zone().cloned().unwrap_or(Zone::UTC);
     if options.declaration.confirms(zone) {
@@ -50,7 +53,7 @@ pub async fn zone_mismatch(
         others.report(&mut mismatch, clock, options, zone);
     }
 
-    mismatch.add_rows(newest_times(batcher).await.unwrap_or_default());
+    mismatch.add_rows(&newest_times(batcher, tables).await.unwrap_or_default());
     if mismatch.is_empty() {
         return None;
     }
@@ -168,15 +171,29 @@ async fn time_columns(batcher: &mut Batcher) -> Vec<String> {
     sets.iter().flatten().map(|row| format!("{}.{}", row.text(0), row.text(1))).collect()
 }
 
-/// Reads the last row of each of up to 32 tables. Returns the name of its column that records a
-/// write, and that column's time in minutes from now in UTC.
-async fn newest_times(batcher: &mut Batcher) -> Option<Vec<(String, i64)>> {
-    // Only tables with one integer as their primary key count, whose last row is cheap to find.
+/// Reads the last rows of tables. Returns for each row the name of its column that records a write,
+/// and that column's time in minutes from now in UTC.
+async fn newest_times(
+    batcher: &mut Batcher,
+    named: Option<&[TableName]>,
+) -> Option<Vec<(String, i64)>> {
+    let (is_named, limit) = match named {
+        Some([]) => return None,
+        Some(tables) => {
+            let names: Vec<_> =
+                tables.iter().map(|table| string(&table.name.to_lowercase())).collect();
+            (format!("LOWER(table_name) IN ({})", names.join(", ")), tables.len())
+        }
+        None => ("TRUE".to_owned(), MAX_UNNAMED_TABLES),
+    };
+    // Only tables with one whole column as their primary key count, whose last rows are cheap to find.
     let tables_query = format!(
-        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type LIKE '%int', column_name, NULL)) AS id, \
+        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type REGEXP '(int|char|binary|uuid)$', \
+         column_name, NULL)) AS id, \
          MIN(IF(data_type IN ('datetime', 'timestamp') AND LOWER(column_name) REGEXP '{STAMPS}', \
          column_name, NULL)) AS stamp FROM information_schema.columns WHERE table_schema = DATABASE() \
-         AND privileges LIKE '%select%' GROUP BY table_name HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT 32"
+         AND {is_named} AND privileges LIKE '%select%' GROUP BY table_name \
+         HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT {limit}"
     );
     let rows = batcher.query(tables_query).await.sets.pop()?;
     let tables: Vec<_> = rows.iter().map(StampedTable::from_row).collect();
@@ -220,13 +237,13 @@ impl StampedTable {
         Self { name: row.text(0), id: row.text(1), stamp: row.text(2) }
     }
 
-    /// Returns a query for `index`, which identifies the table, and for the time of the last row.
+    /// Returns a query for `index`, which identifies the table, and for the times of the last rows.
     fn select_newest(&self, index: usize) -> String {
         let table = identifier(&self.name);
         let id = identifier(&self.id);
         let stamp = identifier(&self.stamp);
         format!(
-            "(SELECT {index}, TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), {stamp}) FROM {table} ORDER BY {id} DESC LIMIT 1)"
+            "(SELECT {index}, TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), {stamp}) FROM {table} ORDER BY {id} DESC LIMIT {NEWEST_ROWS})"
         )
     }
 }

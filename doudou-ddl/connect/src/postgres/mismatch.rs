@@ -1,10 +1,12 @@
 //! Compares the time zone with that of other sessions, and with the newest rows.
 
+use doudou_model::declared::TableName;
+use doudou_model::postgres::names::{qualified, string};
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 use super::Options;
 use super::zone::rules;
-use crate::mismatch::{Mismatch, STAMPS};
+use crate::mismatch::{MAX_UNNAMED_TABLES, Mismatch, NEWEST_ROWS, STAMPS};
 use crate::{Zone, ZoneMismatch};
 
 /// A query for the time zone of the role or the database, which other clients get by default.
@@ -35,9 +37,12 @@ const TIME_COLUMNS: &str = "\
 
 /// Returns a warning if the sessions of other programs or the newest rows contradict the zone,
 /// unless the zone is confirmed. A failed query doesn't count as a contradiction.
+///
+/// The rows are those of `tables`, or of some tables of the database if that is `None`.
 pub async fn zone_mismatch(
     connection: &mut PgConnection,
     options: &Options,
+    tables: Option<&[TableName]>,
 ) -> Option<ZoneMismatch> {
     let zone = &match &options.time_zone {
         None => Zone::UTC,
@@ -72,7 +77,7 @@ pub async fn zone_mismatch(
         mismatch.add(format!("other sessions get the time zone {usual}{caveat}"), [follow, keep]);
     }
 
-    mismatch.add_rows(newest_times(connection).await.unwrap_or_default());
+    mismatch.add_rows(&newest_times(connection, tables).await.unwrap_or_default());
     if mismatch.is_empty() {
         return None;
     }
@@ -91,22 +96,33 @@ async fn query_text(connection: &mut PgConnection, sql: String) -> Option<String
     connection.fetch_all(AssertSqlSafe(sql)).await.ok()?.first()?.try_get(0).ok()?
 }
 
-/// Reads the last row of each of up to 32 tables. Returns the name of its column that records a
-/// write, and that column's time in minutes from now in UTC.
-async fn newest_times(connection: &mut PgConnection) -> Option<Vec<(String, i64)>> {
+/// Reads the last rows of tables. Returns for each row the name of its column that records a write,
+/// and that column's time in minutes from now in UTC.
+async fn newest_times(
+    connection: &mut PgConnection,
+    named: Option<&[TableName]>,
+) -> Option<Vec<(String, i64)>> {
+    let (is_named, limit) = match named {
+        Some([]) => return None,
+        Some(tables) => {
+            let oid = |table| format!("to_regclass({})", string(&qualified(table)));
+            let oids: Vec<_> = tables.iter().map(oid).collect();
+            (format!("conrelid IN ({})", oids.join(", ")), tables.len())
+        }
+        None => ("pg_table_is_visible(conrelid)".to_owned(), MAX_UNNAMED_TABLES),
+    };
     // The server writes the query itself: one `SELECT` for each table that has such a column, and
-    // one integer as its primary key, by which the last row is cheap to find.
+    // one column as its primary key, by which the last rows are cheap to find.
     let generator = format!(
         "SELECT string_agg(format('(SELECT %L, (extract(epoch FROM %I - timezone(''UTC'', now())) / 60)::int8 \
-         FROM %s ORDER BY %I DESC LIMIT 1)', concat(source, '.', stamp), stamp, source, id), ' UNION ALL ') \
+         FROM %s ORDER BY %I DESC LIMIT {NEWEST_ROWS})', concat(source, '.', stamp), stamp, source, id), ' UNION ALL ') \
          FROM (SELECT conrelid::regclass AS source, k.attname AS id, min(a.attname::text) AS stamp \
          FROM pg_catalog.pg_constraint \
          JOIN pg_catalog.pg_attribute k ON k.attrelid = conrelid AND ARRAY[k.attnum] = conkey \
          JOIN pg_catalog.pg_attribute a ON a.attrelid = conrelid \
-         WHERE contype = 'p' AND k.atttypid IN ('int4'::regtype, 'int8'::regtype) \
-         AND a.atttypid = 'timestamp'::regtype AND a.attname::text ~* '{STAMPS}' \
-         AND pg_table_is_visible(conrelid) AND has_table_privilege(conrelid, 'SELECT') \
-         GROUP BY 1, 2 LIMIT 32) AS tables"
+         WHERE contype = 'p' AND a.atttypid = 'timestamp'::regtype AND a.attname::text ~* '{STAMPS}' \
+         AND {is_named} AND has_table_privilege(conrelid, 'SELECT') \
+         GROUP BY 1, 2 LIMIT {limit}) AS tables"
     );
     let query = query_text(connection, generator).await?;
 

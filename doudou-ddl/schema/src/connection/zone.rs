@@ -1,16 +1,22 @@
 //! The time zone in which a migration computes values. It must be that of the service's own writes.
 
 use super::Connection;
+use crate::declared::TableName;
 
 impl Connection {
     /// Returns a warning if the clock of other sessions or the newest rows contradict the time zone.
+    /// The rows are those of `tables`, or of some tables of the database if that is `None`.
     #[doc(hidden)]
-    pub async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
+    #[cfg_attr(not(any(feature = "mysql", feature = "postgres")), allow(unused_variables))]
+    pub async fn zone_mismatch(
+        &mut self,
+        tables: Option<&[TableName]>,
+    ) -> Option<doudou_connect::ZoneMismatch> {
         match self {
             #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.zone_mismatch().await,
+            Self::MySql(own) => own.zone_mismatch(tables).await,
             #[cfg(feature = "postgres")]
-            Self::Postgres(own) => own.zone_mismatch().await,
+            Self::Postgres(own) => own.zone_mismatch(tables).await,
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => None,
         }

@@ -192,8 +192,11 @@ impl Connection {
         script::write(&self.0, plan, show)
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
-        self.0.zone_mismatch().await
+    pub(crate) async fn zone_mismatch(
+        &mut self,
+        tables: Option<&[crate::declared::TableName]>,
+    ) -> Option<doudou_connect::ZoneMismatch> {
+        self.0.zone_mismatch(tables).await
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

@@ -91,8 +91,11 @@ impl Connection {
         }
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
-        postgres::zone_mismatch(&mut self.session.connection, &self.options).await
+    pub(crate) async fn zone_mismatch(
+        &mut self,
+        tables: Option<&[crate::declared::TableName]>,
+    ) -> Option<doudou_connect::ZoneMismatch> {
+        postgres::zone_mismatch(&mut self.session.connection, &self.options, tables).await
     }
 
     /// Whether `other` leads to this server, database and schema.

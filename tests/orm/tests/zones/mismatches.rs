@@ -17,7 +17,7 @@ async fn mismatch(url: &str, variables: &[(&str, &str)]) -> String {
         .read_zone(&|name| Ok(find(name).map(|variable| Variable::exported(variable.1.into()))))
         .unwrap();
     let mut connection = Connection::open(&target, Waits::default()).await.unwrap();
-    connection.zone_mismatch().await.map_or_default(|mismatch| mismatch.text)
+    connection.zone_mismatch(None).await.map_or_default(|mismatch| mismatch.text)
 }
 
 #[track_caller]

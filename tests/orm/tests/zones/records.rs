@@ -58,6 +58,32 @@ async fn a_first_start_beside_rows_in_the_future_needs_a_zone() {
 }
 
 #[tokio::test]
+async fn one_odd_row_or_another_programs_table_stops_no_first_start() {
+    let (urls, _guard) = servers().await;
+    for url in urls {
+        let visit = || super::at(super::utc("2026-01-05T00:00:00"));
+        let in_utc = super::in_zone(&url, "UTC").await;
+        let further_east = super::in_zone(&url, "+08:00").await;
+        let theirs = "CREATE TABLE theirs AS SELECT id, created_at FROM visit";
+        for db in [&in_utc, &further_east] {
+            db.insert(visit()).await.unwrap();
+        }
+        start(&url, "shop", &[]).await.unwrap();
+
+        // The last row needn't be one of those in the future.
+        for db in [&further_east, &in_utc] {
+            db.insert(visit()).await.unwrap();
+        }
+        fails!(start(&url, "billing", &[]), Error::Config(_), "hours in the future");
+
+        for sql in [theirs, "ALTER TABLE theirs ADD PRIMARY KEY (id)", "DELETE FROM visit"] {
+            in_utc.execute(sql, ()).await.unwrap();
+        }
+        start(&url, "billing", &[]).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn the_zone_of_another_service_only_warns() {
     let (urls, _guard) = servers().await;
     // A warning is logged once, so each server gets its own.

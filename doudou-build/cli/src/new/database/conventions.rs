@@ -340,9 +340,10 @@ impl Recogniser {
         })
     }
 
-    /// Reports the time zone, and closes the connection. Fails if the rows need a declared zone.
-    pub(super) fn finish(mut self) -> Result<()> {
-        let mismatch = self.source.as_mut().and_then(ReadOnlyConnection::zone_mismatch);
+    /// Reports the time zone, and closes the connection. Fails if the rows of `tables` need a declared
+    /// zone.
+    pub(super) fn finish(mut self, tables: &[&Table]) -> Result<()> {
+        let mismatch = self.source.as_mut().and_then(|source| source.zone_mismatch(tables));
         self.report_zone(mismatch)?;
         self.source.map_or(Ok(()), ReadOnlyConnection::close)
     }

@@ -287,7 +287,7 @@ fn generate_files(url: &str, arguments: &New, names: &Names, scope: Scope) -> Re
         }
         settings.insert_str(0, LOCAL_ONLY);
     }
-    recogniser.finish()?;
+    recogniser.finish(&tables.iter().collect::<Vec<_>>())?;
 
     let sync = if let Some(difference) = difference {
         findings::note(format!(

@@ -44,9 +44,10 @@ impl ReadOnlyConnection {
         described.context(UNREADABLE)
     }
 
-    /// Returns a warning if the server or the rows contradict the time zone.
-    pub(super) fn zone_mismatch(&mut self) -> Option<ZoneMismatch> {
-        self.runtime.block_on(self.connection.zone_mismatch())
+    /// Returns a warning if the server or the rows of `tables` contradict the time zone.
+    pub(super) fn zone_mismatch(&mut self, tables: &[&Table]) -> Option<ZoneMismatch> {
+        let names: Vec<_> = tables.iter().map(|table| table.full_name()).collect();
+        self.runtime.block_on(self.connection.zone_mismatch(Some(&names)))
     }
 
     pub(super) fn is_empty(&mut self) -> Result<bool> {

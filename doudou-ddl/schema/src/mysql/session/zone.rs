@@ -54,8 +54,12 @@ impl Connection {
         self.session.clock.as_ref().is_none_or(|clock| clock.offsets == ["+00:00"])
     }
 
-    pub(crate) async fn zone_mismatch(&mut self) -> Option<doudou_connect::ZoneMismatch> {
+    pub(crate) async fn zone_mismatch(
+        &mut self,
+        tables: Option<&[crate::declared::TableName]>,
+    ) -> Option<doudou_connect::ZoneMismatch> {
         let clock = self.session.clock.as_ref();
-        zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.options).await
+        zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.options, tables)
+            .await
     }
 }

@@ -14,6 +14,7 @@ use super::store;
 use crate::declared::Table;
 use crate::declared::names::{STEPS, VERSIONS};
 use crate::plan::Error;
+use crate::release::model::usage::former_name;
 use crate::release::model::version::{READER, UNRECORDED, Version, fingerprint};
 use crate::{Connection, Program};
 
@@ -140,8 +141,8 @@ pub async fn compare(
             } else if is_service {
                 if have_used_any(&versions, tables) && !declaration.confirms(zone) {
                     comparison.note = Some(unrecorded(service, declaration, zone));
-                } else if let Some(mismatch) = undeclared_zone(connection, target).await {
-                    // Only a first start is refused, so that one odd row can't stop a restart.
+                } else if let Some(mismatch) = undeclared_zone(connection, target, tables).await {
+                    // Only a first start is refused, so that no row can stop a working service.
                     comparison.refusal = Some(mismatch);
                 } else {
                     comparison.pending = Some(Write::Insert(wanted));
@@ -158,12 +159,20 @@ pub async fn compare(
     Ok(comparison)
 }
 
-/// Returns the report of a mismatch if the stored rows aren't in UTC, and no zone is declared.
-async fn undeclared_zone(connection: &mut Connection, target: &Target) -> Option<String> {
+/// Returns the report of a mismatch if the rows of `tables` aren't in UTC, and no zone is declared.
+async fn undeclared_zone(
+    connection: &mut Connection,
+    target: &Target,
+    tables: &[Table],
+) -> Option<String> {
     if target.zone().is_some() {
         return None;
     }
-    let mismatch = Box::pin(connection.zone_mismatch()).await?;
+    let names: Vec<_> = tables
+        .iter()
+        .flat_map(|own| former_name(own).into_iter().chain([own.full_name()]))
+        .collect();
+    let mismatch = Box::pin(connection.zone_mismatch(Some(&names))).await?;
     if mismatch.needs_declaration { Some(mismatch.text) } else { None }
 }
 

@@ -96,7 +96,8 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let zone = clock.as_ref().map_or(session::UTC, |clock| &clock.session).to_owned();
     if options.checks_zone() {
         let usual_zone = variables.text("time_zone");
-        let mismatch = mysql::zone_mismatch(&mut batcher, clock.as_ref(), usual_zone, target).await;
+        let mismatch =
+            mysql::zone_mismatch(&mut batcher, clock.as_ref(), usual_zone, target, None).await;
         mismatch.into_iter().for_each(|mismatch| warn_once(mismatch.text));
     }
     let has_wrong_clock = clock.as_ref().is_some_and(|clock| clock.is_wrong);

@@ -102,7 +102,7 @@ pub(super) async fn check(
     set_zone(physical, target).await?;
     let mut warnings = Vec::new();
     if checks_zone {
-        warnings.extend(zone_mismatch(physical, target).await.map(|mismatch| mismatch.text));
+        warnings.extend(zone_mismatch(physical, target, None).await.map(|mismatch| mismatch.text));
     }
     if target.schema.is_none()
         && let Ok(Some(hidden)) = text(physical, HIDDEN_OPERATORS).await

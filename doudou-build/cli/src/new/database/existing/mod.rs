@@ -79,7 +79,8 @@ fn add_tables(arguments: &Crud) -> Result<Outcome> {
         site.add_test(&mut resource, &binding.table, &mut journal)?;
         resources.push(resource);
     }
-    recogniser.finish()?;
+    let served = names.iter().filter_map(|name| domain.find(name)).map(|binding| &binding.table);
+    recogniser.finish(&served.collect::<Vec<_>>())?;
     if resources.is_empty() && marked.is_empty() {
         return Ok(Outcome::Done);
     }

@@ -419,6 +419,10 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let undeclared = format!("doudou new none --database '{}'", database.url);
         folder.expect(2, &undeclared, &["`pet.created_at` is 0", "DB_TIME_ZONE"]);
         assert!(!folder.has("none"));
+        // The project keeps a confirmation, which its first start needs too.
+        let output = folder.run(0, &format!("DB_TIME_ZONE_CONFIRMED=UTC {undeclared}"));
+        assert!(!output.contains("set DB_TIME_ZONE"), "{output}");
+        folder.run(0, "grep -x DB_TIME_ZONE_CONFIRMED=UTC none/.env");
         let (output, zone) = new("export TZ=CST-8;", "local", "", "--local-time");
         assert!(output.contains("local time of +08:00") && zone.unwrap() == "+08:00", "{output}");
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");

@@ -177,22 +177,29 @@ async fn newest_times(
     batcher: &mut Batcher,
     named: Option<&[TableName]>,
 ) -> Option<Vec<(String, i64)>> {
-    let (is_named, limit) = match named {
+    // Only tables with one column as their primary key count, whose last rows are cheap to find.
+    let (selection, key_types, limit) = match named {
         Some([]) => return None,
         Some(tables) => {
             let names: Vec<_> =
                 tables.iter().map(|table| string(&table.name.to_lowercase())).collect();
-            (format!("LOWER(table_name) IN ({})", names.join(", ")), tables.len())
+            // A key on the prefix of a text can't sort the rows.
+            let selection = format!(
+                "LOWER(table_name) IN ({}) AND table_name NOT IN (SELECT table_name \
+                 FROM information_schema.statistics WHERE table_schema = DATABASE() \
+                 AND non_unique = 0 AND sub_part IS NOT NULL)",
+                names.join(", ")
+            );
+            (selection, "int|char|binary|uuid", tables.len())
         }
-        None => ("TRUE".to_owned(), MAX_UNNAMED_TABLES),
+        None => ("TRUE".to_owned(), "int", MAX_UNNAMED_TABLES),
     };
-    // Only tables with one whole column as their primary key count, whose last rows are cheap to find.
     let tables_query = format!(
-        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type REGEXP '(int|char|binary|uuid)$', \
+        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type REGEXP '({key_types})$', \
          column_name, NULL)) AS id, \
          MIN(IF(data_type IN ('datetime', 'timestamp') AND LOWER(column_name) REGEXP '{STAMPS}', \
          column_name, NULL)) AS stamp FROM information_schema.columns WHERE table_schema = DATABASE() \
-         AND {is_named} AND privileges LIKE '%select%' GROUP BY table_name \
+         AND {selection} AND privileges LIKE '%select%' GROUP BY table_name \
          HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT {limit}"
     );
     let rows = batcher.query(tables_query).await.sets.pop()?;

@@ -61,18 +61,18 @@ async fn a_first_start_beside_rows_in_the_future_needs_a_zone() {
 async fn one_odd_row_or_another_programs_table_stops_no_first_start() {
     let (urls, _guard) = servers().await;
     for url in urls {
-        let visit = || super::at(super::utc("2026-01-05T00:00:00"));
+        let visit = |day| super::at(super::utc(&format!("2026-01-0{day}T00:00:00")));
         let in_utc = super::in_zone(&url, "UTC").await;
         let further_east = super::in_zone(&url, "+08:00").await;
         let theirs = "CREATE TABLE theirs AS SELECT id, created_at FROM visit";
-        for db in [&in_utc, &further_east] {
-            db.insert(visit()).await.unwrap();
+        for (day, db) in [(1, &in_utc), (2, &further_east)] {
+            db.insert(visit(day)).await.unwrap();
         }
         start(&url, "shop", &[]).await.unwrap();
 
         // The last row needn't be one of those in the future.
-        for db in [&further_east, &in_utc] {
-            db.insert(visit()).await.unwrap();
+        for (day, db) in [(3, &further_east), (4, &in_utc)] {
+            db.insert(visit(day)).await.unwrap();
         }
         fails!(start(&url, "billing", &[]), Error::Config(_), "hours in the future");
 

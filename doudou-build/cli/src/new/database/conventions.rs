@@ -344,6 +344,7 @@ impl Recogniser {
     /// zone.
     pub(super) fn finish(mut self, tables: &[&Table]) -> Result<()> {
         let mismatch = self.source.as_mut().and_then(|source| source.zone_mismatch(tables));
+        self.assumes_utc &= !self.source.as_ref().is_some_and(|source| source.confirms_utc);
         self.report_zone(mismatch)?;
         self.source.map_or(Ok(()), ReadOnlyConnection::close)
     }

@@ -264,6 +264,7 @@ fn generate_files(url: &str, arguments: &New, names: &Names, scope: Scope) -> Re
     let mut features = source.features(&tables);
     options.check(&tables)?;
     let declared_zone = source.zone.clone();
+    let confirms_utc = source.confirms_utc;
     let mut recogniser = Recogniser::new(options, Some(source), declared_zone);
     let Domain { mut files, mut resources } =
         annotate_domain(emitted, &tables, scope, &mut selection, &mut recogniser)?;
@@ -272,6 +273,8 @@ fn generate_files(url: &str, arguments: &New, names: &Names, scope: Scope) -> Re
     let mut settings = template!("tables/env").to_owned();
     if let Some(zone_name) = &zone_setting {
         settings += &zone::setting(zone_name);
+    } else if confirms_utc {
+        settings += zone::CONFIRMATION;
     }
     let mut layout_note = String::new();
     if scope == Scope::StructsAndRoutes {

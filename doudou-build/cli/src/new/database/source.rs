@@ -29,13 +29,18 @@ pub(super) struct ReadOnlyConnection {
     runtime: Runtime,
     /// The declared time zone.
     pub(super) zone: Option<Zone>,
+    /// Whether no zone is declared, and `DB_TIME_ZONE_CONFIRMED` names UTC.
+    pub(super) confirms_utc: bool,
 }
 
 impl ReadOnlyConnection {
     pub(super) fn open(target: &Target) -> Result<Self> {
         let runtime = Runtime::new().context(UNREADABLE)?;
         let connection = runtime.block_on(Connection::open(target, Waits::default()));
-        Ok(Self { connection: connection.context(UNREADABLE)?, runtime, zone: target.zone() })
+        let zone = target.zone();
+        let confirms_utc = zone.is_none()
+            && target.declaration().is_some_and(|declaration| declaration.confirms(&Zone::UTC));
+        Ok(Self { connection: connection.context(UNREADABLE)?, runtime, zone, confirms_utc })
     }
 
     pub(super) fn describe(&mut self, prefix: &str, mapping: Mapping) -> Result<Described> {

@@ -18,6 +18,10 @@ const ONLY_GENERATED: &str = "only the generated methods and soft deletes write 
     writes and the database's defaults use UTC. On a database server, set DB_TIME_ZONE to the zone's \
     name instead of using --local-time. Give all programs that write these times the same `TZ`";
 
+/// The lines of `.env` that confirm UTC.
+pub(super) const CONFIRMATION: &str =
+    "\n# The tables store their times in UTC, whatever they suggest.\nDB_TIME_ZONE_CONFIRMED=UTC\n";
+
 impl Recogniser {
     /// Whether generated code must compute the local time for a column without a time zone.
     /// If that column gets UTC for lack of any setting, this is noted for [`Self::report_zone`].

@@ -133,7 +133,7 @@ pub(crate) struct Common {
     /// Print only requested output, warnings and errors.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Also print the source of the settings and the server version.
+    /// Also print the source of the settings, the server version, and the triggers of a plan.
     #[arg(short, long, global = true)]
     pub(crate) verbose: bool,
     /// Explain how the DAO is generated.
@@ -395,9 +395,12 @@ pub(crate) struct Plan {
     ///
     /// A plan begins with an overview, which includes the steps after a backfill. A heading without
     /// items is left out. The last line counts the tables to create and to change, and every object
-    /// to drop. `markdown` has the same overview, every other change and the postponed changes, and
+    /// to drop. `markdown` has the same overview, every other change, and
     /// no values from the rows. With a read-only account, warnings say that the costs are
     /// estimates, and that triggers and views are checked only when the plan is applied.
+    ///
+    /// In every format, the exit code is 1 if stored rows violate a new unique index, check or
+    /// foreign key.
     ///
     /// `sql` writes what `sync --allow-drop --allow-data-loss` would do. The script sets a lock
     /// timeout, and writes no history. In a database with another name it stops; SQLite has no
@@ -470,7 +473,7 @@ pub(crate) struct Compare {
     #[arg(long, value_name = "NAME", conflicts_with = "prune")]
     pub(crate) drop_table: Vec<String>,
 
-    /// Leave this column, which no struct declares, with its indexes and constraints.
+    /// Keep this column, which no struct declares, and let inserts omit it.
     #[arg(long, value_name = "TABLE.COLUMN", value_delimiter = ',')]
     pub(crate) keep_column: Vec<String>,
     /// MySQL, MariaDB: the time zone of the sessions that use the tables, such as +08:00.

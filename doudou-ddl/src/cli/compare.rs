@@ -43,8 +43,20 @@ impl Compared<'_> {
         let Pass { plan, allow, survey, .. } = &self.pass;
         let allowed = if reader == Reader::Refused { None } else { Some(&allow[..]) };
         let plan = text::plan(plan, allowed, &|statement| self.cost(statement));
-        let later = pending::text(survey, &self.forecast.statements);
+        let later = pending::text(survey, &self.later_statements());
         format!("{}{plan}{later}{}", self.announce_own_tables(), self.external_tables())
+    }
+
+    /// Returns the statements that follow the plan's. A trigger has only its name, unless its body
+    /// is asked for.
+    fn later_statements(&self) -> Vec<String> {
+        let mut statements = self.forecast.statements.clone();
+        if !self.shows_triggers {
+            for (position, name) in &self.forecast.triggers {
+                statements[*position] = format!("CREATE TRIGGER {name} /* --verbose shows it */");
+            }
+        }
+        statements
     }
 
     fn external_tables(&self) -> String {
@@ -317,6 +329,7 @@ async fn compare_tables<'a>(
         declared: inputs.declared,
         options: compare,
         sync: purpose.sync(),
+        shows_triggers: session.common.verbose,
         allows_unsafe_topology: session.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?,
         zone: target.zone_parameters(),
         for_records,

@@ -15,6 +15,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) options: &'a Compare,
     /// The arguments of the sync that runs the plan, if one does.
     pub(crate) sync: Option<&'a arguments::Sync>,
+    /// Whether the text of the plan has the bodies of triggers.
+    pub(crate) shows_triggers: bool,
     pub(crate) allows_unsafe_topology: bool,
     /// The parameters of the time zone.
     pub(crate) zone: String,

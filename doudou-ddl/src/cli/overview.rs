@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use doudou_schema::plan::{Allow, Change, Cost, Effect, Object, Risk, Sign, Statement};
-use doudou_schema::release::{Difference, INVENTED_VALUE, PLANNER};
+use doudou_schema::release::{INVENTED_VALUE, PLANNER};
 
 use super::arguments::Compare;
 use super::compared::Compared;
@@ -23,7 +23,7 @@ pub(crate) enum Reader {
     Refused,
 }
 
-/// Returns the sections. The short ones come first, so that they are on the screen.
+/// Returns the sections. Those that need a decision come first, so that they are on the screen.
 fn sections(compared: &Compared<'_>, reader: Reader) -> Vec<Section> {
     let pass = &compared.pass;
     let mut invented_values = Vec::new();
@@ -46,11 +46,13 @@ fn sections(compared: &Compared<'_>, reader: Reader) -> Vec<Section> {
     vec![
         ("refused", refused),
         ("guards that are off", disabled_guards(compared)),
-        ("options", saved_options(compared.options, &compared.zone)),
         ("losses", losses(compared, reader)),
+        ("caution", cautions),
+        ("not done", pending::not_done(&pass.survey)),
         ("invented values", invented_values),
         ("blocking or copying", heavy_statements(compared)),
-        ("caution", cautions),
+        ("postponed", pending::postponed(&pass.survey)),
+        ("options", saved_options(compared.options, &compared.zone)),
     ]
 }
 
@@ -63,9 +65,8 @@ pub(crate) fn text(compared: &Compared<'_>, reader: Reader) -> String {
 /// Returns the sections of a document that folds its statements away. They name every change.
 pub(crate) fn complete(compared: &Compared<'_>) -> Vec<Section> {
     let mut sections = sections(compared, Reader::File);
-    let postponed = pending::lines(&compared.pass.survey, Difference::is_pending);
     sections.push(("other changes", other_changes(compared)));
-    sections.push(("postponed or not done", postponed.collect()));
+    sections.push(("external tables", compared.external.clone()));
     sections.retain(|(_, lines)| !lines.is_empty());
     sections
 }
@@ -207,8 +208,10 @@ fn is_loss(change: &Change) -> bool {
 /// Lists the losses of the plan's statements, and then those of the statements that follow them.
 fn losses(compared: &Compared<'_>, reader: Reader) -> Vec<String> {
     let Compared { pass, forecast, .. } = compared;
+    // A plan that isn't to run is refused only for what no flag permits.
+    let allowed = if compared.sync.is_some() { &pass.allow[..] } else { Allow::ALL };
     let is_among_refusals =
-        |change: &Change| reader == Reader::Refused && change.is_refused(&pass.allow);
+        |change: &Change| reader == Reader::Refused && change.is_refused(allowed);
 
     let mut lines = Vec::new();
     for (table, change) in pass.plan.changes_by_table() {

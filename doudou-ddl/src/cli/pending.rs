@@ -71,15 +71,20 @@ pub(crate) fn lines(
         .map(Difference::to_string)
 }
 
+/// Returns the changes that wait for a running version.
+pub(crate) fn postponed(survey: &Survey) -> Vec<String> {
+    lines(survey, |change| matches!(change.verdict, Verdict::Waits { .. })).collect()
+}
+
+/// Returns the changes that are left to an operator.
+pub(crate) fn not_done(survey: &Survey) -> Vec<String> {
+    lines(survey, |change| matches!(change.verdict, Verdict::Left(_)) && !change.is_external)
+        .collect()
+}
+
 /// Formats the changes that remain after a sync. Empty if there are none.
 pub(crate) fn remaining(survey: &Survey) -> String {
-    let waiting = section(
-        "postponed",
-        lines(survey, |difference| matches!(difference.verdict, Verdict::Waits { .. })),
-    );
-    let left =
-        |change: &Difference| matches!(change.verdict, Verdict::Left(_)) && !change.is_external;
-    waiting + &section("not done", lines(survey, left))
+    section("not done", not_done(survey)) + &section("postponed", postponed(survey))
 }
 
 /// Returns the differences in the tables of another program that stop no sync, and then the advice
@@ -102,7 +107,7 @@ pub(crate) fn tenants(survey: &Survey) -> String {
     section("tenants", survey.second_tenant())
 }
 
-/// Formats the work that follows a plan's statements, and what remains. Empty if there is nothing.
+/// Formats the work that follows a plan's statements. Empty if there is nothing.
 pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     let next = survey
         .work()
@@ -111,7 +116,6 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     [
         section("then", next),
         section("with these statements", forecast.iter().map(|sql| format!("{sql};"))),
-        remaining(survey),
         tenants(survey),
     ]
     .concat()

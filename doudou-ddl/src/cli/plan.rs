@@ -47,11 +47,18 @@ async fn write_plan(
         output::warn(warnings.map(Finding::to_string));
     }
 
-    let mut refusals = Vec::new();
+    // A deployment must stop here if its version would not start on the stored rows.
+    let is_violated =
+        compared.pass.plan.changes().any(|change| change.violations_query().is_some());
+    let (mut refusals, reader) = if is_violated {
+        (pending::refusals(&compared.pass, Allow::ALL), Reader::Refused)
+    } else {
+        (Vec::new(), Reader::Terminal)
+    };
     let shown = match arguments.format {
         PlanFormat::Text => match &arguments.out {
             Some(file) => saved_plan(session, &mut compared, file).await?,
-            None => format!("{}{}\n", compared.text(Reader::Terminal), compared.summary()),
+            None => format!("{}{}\n", compared.text(reader), compared.summary()),
         },
         PlanFormat::Sql => {
             refusals = compared.script_refusals().await;

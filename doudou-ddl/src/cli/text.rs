@@ -167,7 +167,8 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
     for (table, change) in plan.changes_by_table() {
         if change.is_refused(allowed) {
             let refused = RefusedChange { table: table.to_owned(), change: change.clone() };
-            lines.push(format!("{}; refused {}", with_rows(&refused), remedy(change)));
+            let finder = tame(&change.how_to_find_rows());
+            lines.push(format!("{}; refused {}{finder}", with_rows(&refused), remedy(change)));
         }
     }
     lines
@@ -176,9 +177,10 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
 /// Formats a refused change.
 pub(crate) fn refusal(refused: &RefusedChange) -> String {
     format!(
-        "{}; refused {}",
+        "{}; refused {}{}",
         with_rows(refused),
-        flag_or_advice(refused.change.allow, refused.change.advice())
+        flag_or_advice(refused.change.allow, refused.change.advice()),
+        tame(&refused.change.how_to_find_rows())
     )
 }
 

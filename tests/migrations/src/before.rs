@@ -224,6 +224,10 @@ pub struct OldName {
 pub struct DropTable {
     #[dd(embed)]
     pub base: Base,
+    // Without these, the table would look like a former name of `AddTable`.
+    pub width: i32,
+    pub height: i32,
+    pub depth: i32,
 }
 
 /// A key of two columns, and a time that neither a fill nor a step may change.

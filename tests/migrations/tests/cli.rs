@@ -184,8 +184,8 @@ async fn a_refusal_names_the_rows_and_the_flag() {
 
         project.write(&USER.replace("#[dd(default", "#[dd(unique, default"));
         let refused = project.run("sync --allow-data-loss --allow-drop").ended(1);
-        let end = ": 1; refused regardless of flags: fix the rows first\n";
-        assert!(refused.err.ends_with(end), "{}", refused.err);
+        let cure = ": 1; refused regardless of flags: fix the rows first; find them with: SELECT";
+        assert!(refused.err.contains(cure), "{}", refused.err);
         assert_eq!(project.database.dump().await, before);
 
         project.write(&USER.replace("pub dept_id: Option<u64>,", ""));

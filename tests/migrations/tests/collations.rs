@@ -148,3 +148,56 @@ async fn another_default_of_the_database_changes_no_column() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_new_table_can_be_joined_with_the_declared_ones() {
+    const MEMBER: &str = "struct Member { email: String }";
+    const INVITE: &str = "struct Invite { email: String }";
+    const JOIN: &str = "SELECT 1 FROM member JOIN invite USING (email)";
+    const LARAVEL: &str =
+        "CREATE TABLE member (email varchar(255) NOT NULL) COLLATE utf8mb4_unicode_ci";
+    let adopted = format!(r#"#[dd(collation = "utf8mb4_unicode_ci")] {MEMBER} {INVITE}"#);
+    for server in servers() {
+        // Tables without a struct don't decide.
+        let own = project(server, "utf8mb4_general_ci", "", MEMBER).await;
+        sync(&own);
+        own.database.run("CREATE TABLE imported (a varchar(9), b varchar(9))").await.unwrap();
+        own.declare(&format!("{MEMBER} {INVITE}"));
+        own.run("sync").ended(0);
+        own.database.run(JOIN).await.unwrap();
+
+        let beside_adopted = project(server, "utf8mb4_unicode_520_ci", LARAVEL, &adopted).await;
+        assert!(!beside_adopted.run("sync").ended(0).err.contains("share no collation"));
+        beside_adopted.run("check").ended(0);
+        beside_adopted.database.run(JOIN).await.unwrap();
+
+        let in_swedish = |text: &str| text.replace("unicode_ci", "swedish_ci");
+        let swedish =
+            project(server, "utf8mb4_general_ci", &in_swedish(LARAVEL), &in_swedish(&adopted))
+                .await;
+        swedish.run("sync").ended(0);
+        swedish.run("check").ended(0);
+        swedish.database.run(JOIN).await.unwrap();
+
+        // In an empty database, one struct doesn't decide on the others.
+        let empty = project(server, "utf8mb4_unicode_520_ci", "", &adopted).await;
+        let output = sync(&empty);
+        assert!(output.contains(r#"write `#[dd(collation = "utf8mb4_unicode_ci")]`"#), "{output}");
+    }
+}
+
+#[tokio::test]
+async fn a_collation_that_no_field_states_is_not_lost_without_a_flag() {
+    const TABLE: &str = "CREATE TABLE token (code varchar(255) COLLATE utf8mb4_bin NOT NULL)";
+    for server in servers() {
+        let project =
+            project(server, "utf8mb4_unicode_520_ci", TABLE, "struct Token { code: String }").await;
+        project.database.run("INSERT INTO token VALUES ('a')").await.unwrap();
+        let matches =
+            async || project.database.column("SELECT 1 FROM token WHERE code = 'A'").await.len();
+        project.run("sync").ended(1);
+        assert_eq!(matches().await, 0);
+        project.run("sync --allow-drop=token.code").ended(0);
+        assert_eq!(matches().await, 1);
+    }
+}

@@ -230,7 +230,8 @@ impl Connection {
     /// # Errors
     /// The database can't hold a table, a change would break another object, or a query fails.
     pub async fn plan(&mut self, tables: &[Table], options: &Options) -> Result<Plan, Error> {
-        each!(self, own => own.plan(tables, &options.with_fields(tables)).await)
+        let options = options.with_fields(&self.naming(), tables);
+        each!(self, own => own.plan(tables, &options).await)
     }
 
     /// Makes later plans try their statements on an empty copy where the server chooses the cost, and
@@ -327,7 +328,7 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        let options = options.with_fields(tables);
+        let options = options.with_fields(&self.naming(), tables);
         each!(self, own => own.apply_with(lock, tables, &options, apply, progress).await)
     }
 

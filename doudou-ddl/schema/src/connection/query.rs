@@ -73,6 +73,12 @@ impl Connection {
         Ok(!self.query("reading the tables", &self.dialect().exists(name)).await?.is_empty())
     }
 
+    /// Whether an existing table has a row.
+    pub(crate) async fn has_rows(&mut self, name: &TableName) -> Result<bool, Error> {
+        let any_row = format!("SELECT 1 FROM {} LIMIT 1", self.dialect().table(name));
+        Ok(self.count(&any_row).await?.is_some())
+    }
+
     /// Returns the id and the statement of each session that is changing a table, as far as the
     /// account may see it. The statement of a killed sync may still run, without the lock.
     ///

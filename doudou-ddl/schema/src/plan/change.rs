@@ -273,12 +273,21 @@ pub struct AtStake {
     /// One of the values, quoted and shortened: `"007" → "7"`. Only a plan with
     /// [`Options::shows_values`](super::Options::shows_values) has one.
     pub example: Option<String>,
+    /// A query that shows the rows or their values, if they violate a unique index, a check or a
+    /// foreign key.
+    pub finder: Option<String>,
 }
 
 impl AtStake {
     /// Describes rows that are yet to be counted.
     pub fn new(query: String, cause: impl Into<Cause>) -> Self {
-        Self { query, cause: cause.into(), rows: None, remark: String::new(), example: None }
+        let cause = cause.into();
+        Self { query, cause, rows: None, remark: String::new(), example: None, finder: None }
+    }
+
+    /// Marks the rows as violations of a constraint, which the query `finder` shows.
+    pub(crate) fn found_by(self, finder: String) -> Self {
+        Self { finder: Some(finder), ..self }
     }
 }
 

@@ -57,11 +57,18 @@ struct AtStakeEntry<'a> {
     query: &'a str,
     what: String,
     rows: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    finder: Option<&'a str>,
 }
 
 impl Serialize for AtStake {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let entry = AtStakeEntry { query: &self.query, what: self.to_string(), rows: self.rows };
+        let entry = AtStakeEntry {
+            query: &self.query,
+            what: self.to_string(),
+            rows: self.rows,
+            finder: self.finder.as_deref(),
+        };
         entry.serialize(serializer)
     }
 }

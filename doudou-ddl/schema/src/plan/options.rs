@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use crate::declared::{Column, Schema};
-use crate::naming::TableKey;
+use crate::naming::{Naming, TableKey};
 
 /// Options for comparing schemas.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -49,7 +51,7 @@ pub struct Options {
     /// The tables whose rows are updated after the plan has run.
     pub(crate) updated_tables: Vec<String>,
     /// The fields that may read less than their columns hold, by table and column.
-    pub(crate) fields: BTreeMap<(String, String), Column>,
+    pub(crate) fields: BTreeMap<(TableKey, String), Column>,
     /// The indexes and foreign keys that are dropped despite `keep_undeclared`.
     pub(crate) replaced_keys: Vec<ReplacedKey>,
     /// The only statements that may run, if a saved plan is applied.
@@ -57,11 +59,51 @@ pub struct Options {
     /// The tables that a saved plan leaves alone. They are declared as they exist, but a planner may
     /// still want to convert their unmanaged columns.
     pub(crate) untouched_tables: BTreeSet<String>,
-    /// MySQL and MariaDB: whether to write the statements of the first revision of saved plans. They
-    /// spell a table as the server does, and drop a renamed foreign key before its parent changes.
-    pub(crate) has_former_statements: bool,
-    /// The views that are gone before the plan runs. Each stands in for a table that gets its name.
+    /// The revision of the saved plan that is applied, if one is.
+    pub(crate) saved_revision: Option<Revision>,
+    /// Whether an earlier plan adds the missing columns in a provisional form, without a default.
+    pub(crate) follows_additions: bool,
+    /// The views of tables' renames that are gone before the plan runs.
     pub(crate) replaced_views: BTreeSet<TableKey>,
+}
+
+/// The revision of the statements in a saved plan. A plan without one has revision 0.
+///
+/// A saved plan is planned again before it runs, so each revision must keep its first statements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(crate) struct Revision(u32);
+
+impl Revision {
+    /// The revision of the statements that are planned today.
+    pub(crate) const CURRENT: Self = Self(2);
+
+    /// Whether the plan has the first form of renames. On MySQL and MariaDB, it spells a table as
+    /// the server does, and drops a renamed foreign key before its parent changes. Its forecast has
+    /// the changes after a table's rename under the old name.
+    pub(crate) fn has_first_renames(self) -> bool {
+        self.0 == 0
+    }
+
+    /// Whether a new check or foreign key waits for the running versions that don't declare it, and
+    /// a unique index for the correction of its duplicates.
+    pub(crate) fn postpones_constraints(self) -> bool {
+        self.0 < 2
+    }
+
+    /// Whether the forecast ends at a new column whose default MySQL couldn't replicate.
+    pub(crate) fn stops_at_random_defaults(self) -> bool {
+        self.0 < 2
+    }
+
+    /// Whether a required column of `--keep-column` stays without a default.
+    pub(crate) fn keeps_columns_required(self) -> bool {
+        self.0 < 2
+    }
+
+    /// Whether the collation of a new table is chosen without regard to the other structs' tables.
+    pub(crate) fn ignores_shared_collation(self) -> bool {
+        self.0 < 2
+    }
 }
 
 /// An index or a foreign key whose successor includes the tenant column.
@@ -95,7 +137,7 @@ impl Options {
     }
 
     /// Adds the fields of the structs, for which MySQL's model has no place.
-    pub(crate) fn with_fields(&self, tables: &[crate::declared::Table]) -> Self {
+    pub(crate) fn with_fields(&self, naming: &Naming, tables: &[crate::declared::Table]) -> Self {
         use crate::declared::Type::{Address, Int, Json, List, Time, Uuid};
         let mut options = self.clone();
         for table in tables {
@@ -107,7 +149,7 @@ impl Options {
                         Address | Int { bits: 8, unsigned: false } | Json | List(_) | Time | Uuid
                     );
                 if may_read_less {
-                    let key = (table.name.clone(), column.name.clone());
+                    let key = (naming.of(table), column.name.clone());
                     options.fields.insert(key, column.clone());
                 }
             }
@@ -127,7 +169,7 @@ impl Options {
     }
 
     /// Returns the field of a column, if it may read less than the column holds.
-    pub(crate) fn field(&self, table: &str, column: &str) -> Option<&Column> {
-        self.fields.get(&(table.to_owned(), column.to_owned()))
+    pub(crate) fn field(&self, table: TableKey, column: &str) -> Option<&Column> {
+        self.fields.get(&(table, column.to_owned()))
     }
 }

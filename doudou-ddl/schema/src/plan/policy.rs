@@ -199,6 +199,22 @@ impl Change {
         Self { risk: Risk::MayFail, allow: None, at_stake: Some(stake), ..self }
     }
 
+    /// Returns the query that shows the stored rows which violate the constraint of this change, or
+    /// `None` if no row is known to.
+    #[must_use]
+    pub fn violations_query(&self) -> Option<&str> {
+        let stake = self.at_stake.as_ref().filter(|stake| stake.rows > Some(0))?;
+        stake.finder.as_deref()
+    }
+
+    /// Returns the end of a message that offers the [`violations_query`](Self::violations_query).
+    /// It is empty if there is none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn how_to_find_rows(&self) -> String {
+        self.violations_query().map_or_default(|query| format!("; find them with: {query}"))
+    }
+
     /// Returns advice for a refused change that no permission overrides.
     #[must_use]
     pub fn advice(&self) -> &'static str {

@@ -151,6 +151,8 @@ enum Recording {
 struct Learned {
     /// Whether this sync has already run a pass.
     has_changed: bool,
+    /// Whether this is a trial, which plans the waiting constraints to count their violations.
+    tries_constraints: bool,
     obstacles: Obstacles,
     /// The changes that the latest planned pass leaves to a later one.
     late: Late,

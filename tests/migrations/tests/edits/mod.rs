@@ -14,6 +14,7 @@ mod examples;
 mod guesses;
 mod key_names;
 mod library;
+mod meanings;
 mod messages;
 mod moves;
 mod narrow;

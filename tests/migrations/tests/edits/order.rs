@@ -157,7 +157,7 @@ async fn keys_and_their_foreign_keys_follow_the_fills() {
 }
 
 #[tokio::test]
-async fn a_foreign_key_that_keeps_its_values_for_another_key_gets_a_warning() {
+async fn a_foreign_key_that_keeps_its_values_for_another_key_is_refused() {
     for mut project in Project::on(ALL_ENGINES).await {
         let declare = |project: &Project, key: &str, name: &str| {
             project.declare(&format!(
@@ -167,10 +167,20 @@ async fn a_foreign_key_that_keeps_its_values_for_another_key_gets_a_warning() {
         };
         declare(&project, "", "id");
         project.run("sync --records").ended(0);
-        for (key, warns) in [(r#", fill = "3 - id""#, true), (r#", rename_from = "id""#, false)] {
+        project.sql("INSERT INTO north_team VALUES (1), (2)").await.unwrap();
+        project.sql("INSERT INTO north_member VALUES (1, 1)").await.unwrap();
+        for (key, is_refused) in [
+            (r#", fill = "3 - id""#, true),
+            (r#", fill = "id""#, false),
+            (r#", rename_from = "id""#, false),
+        ] {
             declare(&project, key, "code");
             let plan = project.run("plan").ended(0).out;
-            assert_eq!(plan.contains("`team` keeps its values"), warns, "{plan}");
+            assert_eq!(
+                plan.to_lowercase().contains("refused:\n  north_member: `team` keeps"),
+                is_refused,
+                "{plan}"
+            );
         }
     }
 }

@@ -150,8 +150,8 @@ async fn only_a_declared_collation_is_removed_without_a_flag() {
         project.begin("s: String", by_hand).await;
         project.run("sync --records").ended(1).prints("known to have made the collation");
         // Without records, it can't be told from an attribute that was removed.
-        project.run("-q sync").ended(0).prints("`s` loses its collation");
-        project.run("sync --records").ended(0);
+        project.run("sync").ended(1).prints("known to have made the collation");
+        project.run("sync --records --allow-drop=item.s").ended(0);
         project.sql(by_hand).await.unwrap();
         project.run("sync").ended(1).prints("known to have made the collation");
         declare(&project, r#"#[dd(rename_from = "s")] t: String"#);

@@ -40,7 +40,7 @@ async fn the_command_changes_only_the_own_tables() {
         let check = project.run("check").ended(1).prints(REVERSE).prints("`phone`");
         let drift = check.prints("1 to change, 0 to drop; 1 external table differs").out;
         assert!(["losses", "--allow-drop"].iter().all(|text| !drift.contains(text)), "{drift}");
-        project.run("plan --format markdown").ended(0).prints("**Postponed or not done**");
+        project.run("plan --format markdown").ended(0).prints("**External tables**");
         project.run("sync --allow-drop --allow-data-loss").ended(0).prints(REVERSE);
         project.sql("SELECT customer FROM north_note").await.unwrap();
         for fields in [

@@ -183,7 +183,7 @@ async fn the_new_name_of_an_unfinished_rename_is_explained() {
 
         project.declare(OTHER);
         project.run("plan --drop-table sale").ended(2).prints("is still called");
-        project.run("plan --drop-table Order").prints("of its unfinished rename");
+        project.run("plan --drop-table Order").prints("remove the view");
     }
 }
 

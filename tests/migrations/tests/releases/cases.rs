@@ -170,7 +170,10 @@ pub(super) fn accepted() -> Vec<Case> {
     cases.extend([
         Case { name: "RenameTable", loads: [old_name, new_name] },
         Case { name: "AddTable", loads: [None, sample!(after::AddTable, f, {})] },
-        Case { name: "DropTable", loads: [sample!(before::DropTable, f, {}), None] },
+        Case {
+            name: "DropTable",
+            loads: [sample!(before::DropTable, f, { width: 1, height: 2, depth: 3 }), None],
+        },
     ]);
     cases
 }

@@ -287,20 +287,6 @@ async fn a_fill_casts_only_numbers_to_numbers() {
 }
 
 #[tokio::test]
-async fn a_unique_index_holds_as_soon_as_the_rows_allow() {
-    let new = item("#[dd(unique)] code: i32");
-    on_all(async |shop| {
-        shop.start("1.0", &item("code: i32")).await.unwrap();
-        shop.run("INSERT INTO item VALUES (1, 7), (2, 7)").await;
-        remains(shop.start("2.0", &new).await, "nothing enforces it");
-        shop.run("DELETE FROM item WHERE id = 2").await;
-        assert_eq!(shop.start("2.0", &new).await.unwrap(), "");
-        shop.fails("INSERT INTO item VALUES (2, 7)").await;
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn an_index_in_use_keeps_its_name() {
     let indexed = |column: &str| {
         format!(r#"#[dd(index(name = "lookup", columns({column})))]"#) + &item("one: i32, two: i32")

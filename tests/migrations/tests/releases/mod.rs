@@ -3,7 +3,9 @@
 mod cases;
 mod catalogue;
 mod command;
+mod constraints;
 mod effects;
+mod hidden;
 mod meanwhile;
 mod outside;
 mod overlaps;

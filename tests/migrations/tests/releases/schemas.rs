@@ -105,6 +105,7 @@ async fn a_constraint_that_rows_violate_is_postponed_only_in_its_table() {
         shop.start("1.0", &both("code: i32")).await.unwrap();
         shop.run("INSERT INTO auth.users VALUES (1, 7), (2, 7)").await;
         let unique = both("#[dd(unique)] code: i32");
+        shop.start_unchanged("2.0", &unique).await;
         remains(shop.start("2.0", &unique).await, "auth.users: ");
         shop.fails("INSERT INTO users VALUES (1, 7), (2, 7)").await;
 
@@ -123,6 +124,7 @@ async fn a_postponed_constraint_follows_a_renamed_table() {
         shop.run("INSERT INTO auth.users VALUES (1, 7), (2, 7)").await;
         let renamed = r#"#[derive(Table)] #[dd(schema = "auth", rename_from = "users")]
             struct People { #[dd(pk)] id: i32, #[dd(unique)] code: i32 }"#;
+        shop.start_unchanged("1.1", &users_in("auth", "#[dd(unique)] code: i32")).await;
         remains(shop.start("2.0", renamed).await, "duplicate");
     })
     .await;

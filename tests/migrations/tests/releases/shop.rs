@@ -6,7 +6,7 @@ use doudou_connect::Target;
 use doudou_db::Db;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
-use doudou_schema::plan::{ApplyOptions, Options};
+use doudou_schema::plan::{ApplyOptions, Change, Options};
 use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_schema::{Connection, Kind};
 use doudou_test_support::mysql_server::all_ignore_case;
@@ -103,6 +103,13 @@ impl Shop {
         self.sync(self.release("shop", version, structs)).await
     }
 
+    /// Records a version as started, and leaves the tables as they are. So did 0.1 for a version
+    /// whose constraints waited.
+    pub(super) async fn start_unchanged(&self, version: &str, structs: &str) {
+        let connection = &mut self.connection().await;
+        self.release("shop", version, structs).mark_running(connection).await.unwrap();
+    }
+
     pub(super) async fn command(&self, structs: &str) -> Outcome {
         self.sync(self.release("", "command", structs)).await
     }
@@ -126,7 +133,9 @@ impl Shop {
             .collect::<Vec<_>>()
             .join("\n");
         if rest.is_refused() || report.failed.is_some() {
-            let refusals: String = rest.refusals().map(|finding| format!("{finding}\n")).collect();
+            let mut refusals: String =
+                rest.refusals().map(|finding| format!("{finding}\n")).collect();
+            refusals.extend(rest.plan.changes().map(Change::how_to_find_rows));
             return Err(format!(
                 "{:?}: {refusals}{lines} {:?} {:?}",
                 self.kind, report.failed, rest.plan

@@ -227,11 +227,18 @@ async fn a_closed_pool_sends_no_heartbeat_while_its_tables_are_compared() {
 }
 
 #[tokio::test]
-async fn a_constraint_that_rows_violate_does_not_stop_a_restart() {
+async fn a_constraint_that_rows_violate_stops_only_a_first_start() {
     let (urls, _guard) = all_urls().await;
     for url in &urls {
         let db = release(url, "1.0.0", tables![before::AddUnique]).await.unwrap();
         db.insert_many(&[1, 1].map(|code| before::AddUnique { base: OLD, code })).await.unwrap();
+        let first_start = release(url, "2.0.0", tables![after::AddUnique]);
+        fails!(first_start, Error::Schema(_), "find them with: SELECT");
+
+        // A version that skips the comparison serves without the index.
+        let unchecked = connect(url, &[("DB_SYNC", "off")]).await;
+        unchecked.release(tables![after::AddUnique], "shop", "2.0.0").await.unwrap();
+        assert!(passes_check(url, "2.0.0", tables![after::AddUnique]).await);
         release(url, "2.0.0", tables![after::AddUnique]).await.unwrap();
         expire(&db, "1.0.0").await;
         release(url, "2.0.0", tables![after::AddUnique]).await.unwrap();

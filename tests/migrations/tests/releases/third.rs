@@ -76,7 +76,11 @@ async fn a_corrected_fill_and_a_blocked_constraint_pass_to_the_next_release() {
         let db =
             release(url, "1.0.0", tables![before::AddFilled, before::AddUnique]).await.unwrap();
         db.insert_many(&[1, 1].map(|code| before::AddUnique { base: OLD, code })).await.unwrap();
-        release(url, "2.0.0", tables![after::AddFilled, after::AddUnique]).await.unwrap();
+        // This version serves without its index, because it skips the comparison at first.
+        let second = || tables![after::AddFilled, after::AddUnique];
+        let unchecked = super::connect(url, &[("DB_SYNC", "off")]).await;
+        unchecked.release(second(), "shop", "2.0.0").await.unwrap();
+        release(url, "2.0.0", second()).await.unwrap();
         let row = before::AddFilled { base: OLD, body: String::new() };
         db.insert(&row).await.unwrap();
         let new = || tables![third::Corrected, third::Inheriting];

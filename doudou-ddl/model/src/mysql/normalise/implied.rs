@@ -29,8 +29,16 @@ pub struct Defaults<'a> {
     pub database: String,
     /// The default collation of utf8mb4.
     pub utf8mb4: String,
-    /// The number of columns that have or state each collation.
-    uses: HashMap<String, usize>,
+    uses: HashMap<String, Uses>,
+}
+
+/// The numbers of columns with one collation. The greater value is the better one for new text.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Uses {
+    /// The existing columns in the tables that have a struct.
+    declared: usize,
+    /// All columns that have or state it.
+    all: usize,
 }
 
 impl<'a> Defaults<'a> {
@@ -42,12 +50,44 @@ impl<'a> Defaults<'a> {
         Self { server, database, utf8mb4, uses: HashMap::new() }
     }
 
+    /// Counts a column that has or states a collation.
     pub fn count_use(&mut self, collation: String) {
-        *self.uses.entry(collation).or_default() += 1;
+        self.uses.entry(collation).or_default().all += 1;
     }
 
-    fn uses(&self, collation: &str) -> usize {
-        self.uses.get(collation).copied().unwrap_or(0)
+    /// Notes that a counted column exists in a table that has a struct.
+    pub fn count_declared_use(&mut self, collation: String) {
+        self.uses.entry(collation).or_default().declared += 1;
+    }
+
+    fn uses(&self, collation: &str) -> Uses {
+        self.uses.get(collation).copied().unwrap_or_default()
+    }
+
+    /// Like [`for_new`](Self::for_new), for the text of a new table. If it ignores case, it takes
+    /// the collation of the other structs' tables, so that it can be joined with them.
+    ///
+    /// Only existing tables count. Otherwise a struct that states a collation would decide on those
+    /// of the others in an empty database.
+    pub fn for_new_table<'s>(&'s self, implied: &'s str) -> &'s str {
+        let alone = self.for_new(implied);
+        let mut declared = Vec::new();
+        for (collation, uses) in &self.uses {
+            if uses.declared > 0 && collation.starts_with("utf8mb4_") && collation.ends_with("_ci")
+            {
+                declared.push(collation.as_str());
+            }
+        }
+        // The rules of a language apply only if all tables have them.
+        if declared.len() > 1 {
+            declared.retain(|collation| GENERAL.contains(collation));
+        }
+
+        let rank = |collation: &&'s str| (self.uses(collation), *collation == alone, *collation);
+        match declared.into_iter().max_by_key(rank) {
+            Some(shared) if alone.ends_with("_ci") => shared,
+            _ => alone,
+        }
     }
 
     /// Returns the collation for new text. Servers refuse to compare two case-insensitive
@@ -56,7 +96,7 @@ impl<'a> Defaults<'a> {
         if holds_all_characters(implied) {
             let Some(successor) = self.successor(implied) else { return implied };
             let implied_uses = self.uses(implied);
-            let prefers_successor = implied_uses == 0 || self.uses(successor) > implied_uses;
+            let prefers_successor = implied_uses.all == 0 || self.uses(successor) > implied_uses;
             return if prefers_successor { successor } else { implied };
         }
 
@@ -64,7 +104,7 @@ impl<'a> Defaults<'a> {
         if !implied.ends_with("_ci") {
             return BINARY;
         }
-        let used = GENERAL.into_iter().filter(|collation| self.uses(collation) > 0);
+        let used = GENERAL.into_iter().filter(|collation| self.uses(collation).all > 0);
         let most_used = used.max_by_key(|collation| self.uses(collation));
         most_used.unwrap_or_else(|| self.for_new(&self.utf8mb4))
     }
@@ -108,6 +148,14 @@ impl<'a> Defaults<'a> {
 pub fn replaces_default_collation(server: &Server) -> bool {
     let defaults = Defaults::new(server);
     defaults.successor(&defaults.database).is_some()
+}
+
+/// Whether the server refuses to compare texts with these collations. It converts other charsets to
+/// utf8mb4, and a binary collation wins against any other.
+pub fn clash(one: &str, other: &str) -> bool {
+    let is_contested =
+        |collation: &str| collation.starts_with("utf8mb4_") && !collation.ends_with("_bin");
+    one != other && is_contested(one) && is_contested(other)
 }
 
 fn holds_all_characters(collation: &str) -> bool {

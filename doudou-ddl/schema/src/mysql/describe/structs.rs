@@ -43,7 +43,7 @@ pub fn describe(
         fresh::omit_installed_names(&mut described, table, prefix);
         described
     };
-    let completed = complete(lowered, &actual, server, Changing::Structs).tables;
+    let completed = complete(lowered, &actual, server, Changing::Structs, None).tables;
     let understood = by_name(structs.understood);
     let positions: HashMap<_, _> =
         lowered.tables.iter().map(|table| &table.name).zip(0..).collect();

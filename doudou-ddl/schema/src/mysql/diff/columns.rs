@@ -340,8 +340,9 @@ impl Changes<'_> {
         match desired {
             None => self.note(edit, Risk::Safe),
             Some(check) => {
-                let rows = counts::violating(self.pair, &check.expression);
-                self.push(edit, Risk::MayFail, None, rows);
+                let at_stake = counts::violations(self.pair, &check.expression);
+                let change = Change::new(self.object, edit);
+                self.changes.push(Change { risk: Risk::MayFail, at_stake, ..change });
             }
         }
     }

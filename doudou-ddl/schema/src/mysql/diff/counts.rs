@@ -236,6 +236,11 @@ fn for_keys(count: usize, separator: &str, term: impl Fn(usize) -> String) -> St
     (0..count).map(term).collect::<Vec<_>>().join(separator)
 }
 
+/// Returns the condition that none of `values` is `NULL`.
+fn all_not_null(values: &[String]) -> String {
+    for_keys(values.len(), " AND ", |n| format!("{} IS NOT NULL", values[n]))
+}
+
 /// Whether column changes can create duplicates in an existing unique index.
 pub(super) fn affects_index(pair: &Pair<'_>, index: &Index) -> bool {
     let mut projection = Projection::new(pair);
@@ -273,12 +278,21 @@ pub(super) fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
         for_keys(keys.len(), " AND ", |n| format!("k{n} IS NOT NULL")),
         for_keys(keys.len(), ", ", |n| format!("k{n}")),
     );
-    Some(AtStake::new(query, projection.describe("rows with a duplicate value")))
+    let finder = format!(
+        "SELECT {}, COUNT(*) FROM {} WHERE {} GROUP BY {} HAVING COUNT(*) > 1",
+        keys.join(", "),
+        identifier(&pair.original.name),
+        all_not_null(&keys),
+        for_keys(keys.len(), ", ", |n| (n + 1).to_string()),
+    );
+    Some(AtStake::new(query, projection.describe("rows with a duplicate value")).found_by(finder))
 }
 
-/// Selects the rows that will violate a check.
-pub(super) fn violating(pair: &Pair<'_>, expression: &str) -> Option<Rows> {
-    matching(pair, &format!("NOT ({expression})"), "rows that violate the check")
+/// Counts the rows that will violate a check.
+pub(super) fn violations(pair: &Pair<'_>, expression: &str) -> Option<AtStake> {
+    let rows = matching(pair, &format!("NOT ({expression})"), "rows that violate the check")?;
+    let table = identifier(&pair.original.name);
+    Some(pair.count(&rows).found_by(format!("SELECT * FROM {table} WHERE {}", rows.condition)))
 }
 
 /// Selects the rows that will meet a condition whose column names are in backticks.
@@ -351,7 +365,7 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
     let children =
         format!("(SELECT {} FROM {}) AS c", aliased(&keys), identifier(&pair.original.name));
     let not_null = for_keys(keys.len(), " AND ", |n| format!("c.k{n} IS NOT NULL"));
-    let query = match parents {
+    let query = match &parents {
         None => format!("SELECT COUNT(*) FROM {children} WHERE {not_null}"),
         Some(parents) => format!(
             "SELECT COUNT(*) FROM {children} LEFT JOIN ({parents}) AS p ON {} \
@@ -360,7 +374,15 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
         ),
     };
     let what = projection.describe(&what);
-    Some(AtStake::new(query, what))
+
+    let table = identifier(&pair.original.name);
+    let mut finder = format!("SELECT * FROM {table} WHERE {}", all_not_null(&keys));
+    if let Some(parents) = parents {
+        let has_key = for_keys(keys.len(), " AND ", |n| format!("k{n} IS NOT NULL"));
+        let keys = keys.join(", ");
+        finder += &format!(" AND ({keys}) NOT IN (SELECT * FROM ({parents}) AS p WHERE {has_key})");
+    }
+    Some(AtStake::new(query, what).found_by(finder))
 }
 
 /// Returns the query for the future values of the columns that a key references in `parent`.

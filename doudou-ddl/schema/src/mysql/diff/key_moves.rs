@@ -14,6 +14,7 @@ use super::table::Delta;
 use super::table_plan::TablePlan;
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, same_name};
+use crate::plan::options::Revision;
 use crate::plan::{Attribute, Change, Edit, Object, Risk};
 
 /// The foreign key changes of a table, by phase.
@@ -163,7 +164,9 @@ impl<'a> KeyPlanner<'a> {
     ) -> bool {
         let may_lose_index = if key.table == pair.desired.name {
             delta.clauses.iter().any(|clause| clause.group == Group::DropIndex)
-        } else if is_renamed && !pair.options.has_former_statements {
+        } else if is_renamed
+            && !pair.options.saved_revision.is_some_and(Revision::has_first_renames)
+        {
             // Its successor needs the same index. The parent then changes without a lock.
             false
         } else {

@@ -424,8 +424,7 @@ fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]
 
 /// Describes a check that the server validates against all rows.
 pub(super) fn check_change(pair: &Pair<'_>, edit: fn(String) -> Edit, check: &Check) -> Change {
-    let rows = if check.enforced { counts::violating(pair, &check.expression) } else { None };
-    let at_stake = rows.map(|rows| pair.count(&rows));
+    let at_stake = if check.enforced { counts::violations(pair, &check.expression) } else { None };
     let reason = format!("({})", check.expression);
     Change { risk: Risk::MayFail, at_stake, ..Change::new(object(check), edit(reason)) }
 }

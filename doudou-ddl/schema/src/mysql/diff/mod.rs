@@ -32,7 +32,7 @@ mod zone;
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
-pub use complete::{Changing, complete};
+pub(crate) use complete::{Changing, complete};
 pub(crate) use spellings::Spellings;
 pub(crate) use {
     conversion::{differ, rounded},
@@ -58,7 +58,7 @@ pub fn diff(
     server: &Server,
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
-    let completed = complete(desired, actual, server, Changing::Tables);
+    let completed = complete(desired, actual, server, Changing::Tables, options.saved_revision);
     diff_completed(&completed.tables, &[], actual, server, options)
 }
 

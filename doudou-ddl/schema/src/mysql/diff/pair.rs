@@ -72,7 +72,7 @@ impl Pair<'_> {
 
     /// Returns the field of a desired column, if it may read less than the column holds.
     pub(super) fn field(&self, column: &Column) -> Option<&declared::Column> {
-        self.options.field(&self.declared.name, &column.name)
+        self.options.field(naming(self.server).parse(&self.declared.name), &column.name)
     }
 
     /// Returns the time zones of our session and of other programs' sessions, as SQL arguments.

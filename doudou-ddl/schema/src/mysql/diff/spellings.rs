@@ -10,6 +10,7 @@ use crate::mysql::naming;
 use crate::mysql::normalise::canonical;
 use crate::naming::{Naming, TableKey};
 use crate::plan::Options;
+use crate::plan::options::Revision;
 
 /// The one spelling of each table that a struct names.
 pub(crate) struct Spellings<'a> {
@@ -26,7 +27,9 @@ impl<'a> Spellings<'a> {
     ) -> Self {
         let naming = naming(server);
         let mut names = HashMap::new();
-        if server.lower_case_tables && !options.has_former_statements {
+        if server.lower_case_tables
+            && !options.saved_revision.is_some_and(Revision::has_first_renames)
+        {
             let keys = declared.clone().flat_map(|table| &table.foreign_keys);
             let parents = keys.filter(|key| key.database.is_none()).map(|key| &key.table);
             let former = declared.clone().filter_map(|table| table.renamed_from.as_ref());

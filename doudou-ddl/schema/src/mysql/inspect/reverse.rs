@@ -120,7 +120,7 @@ async fn respell_existing(
     let server = connection.server();
     let actual = &describe::after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
-    let tables = complete(declared, actual, server, Changing::Structs).tables.into_iter();
+    let tables = complete(declared, actual, server, Changing::Structs, None).tables.into_iter();
     let tables: Vec<_> = tables
         .filter(|table| is_wanted(table) && existing(table).is_some())
         .map(Cow::into_owned)

@@ -193,7 +193,7 @@ impl Diff<'_> {
 
         // The declared zone converts between local times and instants. A field for a local time is
         // the exception, because it reads an instant in UTC.
-        let field = self.options.field(&table.name.name, &column.name);
+        let field = self.options.field(self.key(&table.name), &column.name);
         let is_read_in_utc =
             is_instant(new) && field.is_some_and(|field| field.ty == Rust::DateTime);
         let has_one_instant = is_instant(&old) != is_instant(new);

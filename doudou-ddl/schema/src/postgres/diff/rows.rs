@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::Diff;
 use crate::plan::{AtStake, Cause, Change, Refusal, Risk, wording};
 use crate::postgres::expression;
-use crate::postgres::model::{Check, Column, Index, Name, Reference, Table, write};
+use crate::postgres::model::{Check, Column, Index, Name, Reference, Role, Table, write};
 use crate::postgres::names::identifier;
 
 const FAILING: &str = "rows that fail the check";
@@ -29,6 +29,13 @@ fn may_compare_order(sql: &str) -> bool {
 /// Returns a text that mentions the columns, for [`Diff::future_rows`] to find them in.
 fn mention_all(columns: &[String]) -> String {
     columns.iter().map(|name| identifier(name) + ", ").collect()
+}
+
+/// The queries for the rows that violate a rule.
+struct Violations {
+    count: String,
+    /// See [`AtStake::finder`].
+    finder: String,
 }
 
 impl Diff<'_> {
@@ -85,7 +92,7 @@ impl Diff<'_> {
                 None
             }
         };
-        AtStake { query, cause, rows, remark, example }
+        AtStake { rows, remark, example, ..AtStake::new(query, cause) }
     }
 
     /// Like [`count_rows`](Self::count_rows), for the rows that a drop takes.
@@ -125,17 +132,20 @@ impl Diff<'_> {
         &mut self,
         at: usize,
         change: Change,
-        query: Option<String>,
+        queries: Option<Violations>,
         columns: &[String],
         what: &str,
     ) -> Change {
         let (new, Some(old)) = self.pair(at) else { return change };
         // With text in place of an enum, the query may be invalid.
-        let query = query.filter(|query| {
+        let queries = queries.filter(|Violations { count, .. }| {
             self.unsettled_enums.is_empty()
-                || !matches!(self.facts.ask(&format!("EXPLAIN {query}")), Some(Err(_)))
+                || !matches!(self.facts.ask(&format!("EXPLAIN {count}")), Some(Err(_)))
         });
-        self.states[at].is_locked |= query.is_none();
+        let Some(Violations { count, finder }) = queries else {
+            self.states[at].is_locked = true;
+            return change;
+        };
 
         // The rows can't be corrected in a column that doesn't exist yet, so the cause names it.
         let added_column = columns
@@ -145,22 +155,24 @@ impl Diff<'_> {
             Some(column) => Cause::after_adding(what, column),
             None => Cause::from(what),
         };
-        self.with_violations(at, change, query, cause)
+        let mut change = self.with_violations(at, change, Some(count), cause);
+        change.at_stake = change.at_stake.map(|stake| stake.found_by(finder));
+        change
     }
 
     /// Adds the rows that fail a check to its change.
     pub(super) fn with_failing(&mut self, at: usize, change: Change, check: &Check) -> Change {
         let columns = expression::columns(&check.condition.text);
-        let query = self.count_failing(at, check);
-        self.with_rule_violations(at, change, query, &columns, FAILING)
+        let queries = self.failing(at, check);
+        self.with_rule_violations(at, change, queries, &columns, FAILING)
     }
 
     /// Adds the duplicates of a unique index to its change.
     pub(super) fn with_duplicates(&mut self, at: usize, change: Change, index: &Index) -> Change {
         let keys: Vec<_> = index.shape.parts.iter().map(|part| write::key(&part.key)).collect();
         let columns = expression::columns(&keys.join(", "));
-        let query = self.count_duplicates(at, index);
-        self.with_rule_violations(at, change, query, &columns, DUPLICATES)
+        let queries = self.duplicates(at, index);
+        self.with_rule_violations(at, change, queries, &columns, DUPLICATES)
     }
 
     /// Adds the rows without a parent to the change of a foreign key.
@@ -170,8 +182,8 @@ impl Diff<'_> {
         change: Change,
         reference: &Reference,
     ) -> Change {
-        let query = self.count_orphans(at, reference);
-        self.with_rule_violations(at, change, query, &reference.columns, ORPHANS)
+        let queries = self.orphans(at, reference);
+        self.with_rule_violations(at, change, queries, &reference.columns, ORPHANS)
     }
 
     /// Returns a subquery with the future values of the columns that `sql` uses. Returns `None` if
@@ -201,6 +213,17 @@ impl Diff<'_> {
         Some(format!("(SELECT {} FROM {only}{})", values.join(", "), old.stored))
     }
 
+    /// Like [`future_rows`](Self::future_rows), and with the primary key, so that a person can tell
+    /// the rows apart.
+    fn future_rows_with_key(&self, at: usize, sql: &str, with_children: bool) -> Option<String> {
+        let key = self.wanted_table(at).indexes.iter().filter(|index| index.role == Role::Primary);
+        let parts = key.flat_map(|index| &index.shape.parts);
+        let with_key = parts.fold(sql.to_owned(), |sql, part| sql + ", " + &write::key(&part.key));
+        // The values of a new key may be unknown.
+        self.future_rows(at, &with_key, with_children)
+            .or_else(|| self.future_rows(at, sql, with_children))
+    }
+
     /// Returns SQL that computes the value of a wanted column from a row of the existing table `old`,
     /// or `None` if it can't be known in advance.
     fn future_value(&self, at: usize, old: &Table, column: &Column) -> Option<String> {
@@ -211,15 +234,26 @@ impl Diff<'_> {
         Some(format!("({}){collation}", changed_value.as_ref()?))
     }
 
-    /// Returns a query for the number of rows that would fail a check.
-    fn count_failing(&self, at: usize, check: &Check) -> Option<String> {
-        let rows = self.future_rows(at, &check.condition.text, !check.no_inherit)?;
+    /// Returns the queries for the rows that would fail a check.
+    fn failing(&self, at: usize, check: &Check) -> Option<Violations> {
+        let (sql, with_children) = (&check.condition.text, !check.no_inherit);
         let alias = identifier(&self.wanted_table(at).name.name);
-        Some(format!("SELECT count(*) FROM {rows} AS {alias} WHERE NOT ({})", check.condition))
+        let failing =
+            |rows: String| format!("FROM {rows} AS {alias} WHERE NOT ({})", check.condition);
+        Some(Violations {
+            count: format!(
+                "SELECT count(*) {}",
+                failing(self.future_rows(at, sql, with_children)?)
+            ),
+            finder: format!(
+                "SELECT * {}",
+                failing(self.future_rows_with_key(at, sql, with_children)?)
+            ),
+        })
     }
 
-    /// Returns a query for the number of rows that would share their key in a unique index.
-    fn count_duplicates(&self, at: usize, index: &Index) -> Option<String> {
+    /// Returns the queries for the rows that would share their key in a unique index.
+    fn duplicates(&self, at: usize, index: &Index) -> Option<Violations> {
         let shape = &index.shape;
         let keys: Vec<String> = shape
             .parts
@@ -241,27 +275,41 @@ impl Diff<'_> {
         let keys = keys.join(", ");
         let rows = self.future_rows(at, &format!("{keys}, {condition}"), false)?;
         let alias = identifier(&self.wanted_table(at).name.name);
-        Some(format!(
-            "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {rows} AS {alias} \
-             WHERE {condition} GROUP BY {keys} HAVING count(*) > 1) AS duplicates"
-        ))
+        let groups =
+            format!("FROM {rows} AS {alias} WHERE {condition} GROUP BY {keys} HAVING count(*) > 1");
+        Some(Violations {
+            count: format!(
+                "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) {groups}) AS duplicates"
+            ),
+            finder: format!("SELECT {keys}, count(*) {groups}"),
+        })
     }
 
-    /// Returns a query for the number of rows whose foreign key would refer to no row.
-    fn count_orphans(&self, at: usize, reference: &Reference) -> Option<String> {
-        let rows = self.future_rows(at, &mention_all(&reference.columns), false)?;
+    /// Returns the queries for the rows whose foreign key would refer to no row.
+    fn orphans(&self, at: usize, reference: &Reference) -> Option<Violations> {
+        let columns = mention_all(&reference.columns);
+        let rows = self.future_rows(at, &columns, false)?;
+        let rows_with_key = self.future_rows_with_key(at, &columns, false)?;
+        let condition = self.lacks_parent(reference)?;
+        Some(Violations {
+            count: format!("SELECT count(*) FROM {rows} AS child WHERE {condition}"),
+            finder: format!("SELECT * FROM {rows_with_key} AS child WHERE {condition}"),
+        })
+    }
+
+    /// Returns the condition that the foreign key of the row `child` would refer to no row.
+    fn lacks_parent(&self, reference: &Reference) -> Option<String> {
         let child_columns: Vec<_> =
             reference.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
 
         // A row needs a parent if all columns of the key have a value, or with `MATCH FULL` if any has.
         let least = if reference.match_full { 1 } else { child_columns.len() };
         let list = child_columns.join(", ");
-        let query =
-            format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
+        let needs_parent = format!("num_nonnulls({list}) >= {least}");
 
         let parents = match self.positions.get(&reference.parent) {
             // A new table is empty, so each of those rows is an orphan.
-            Some(parent) if self.existing_table(*parent).is_none() => return Some(query),
+            Some(parent) if self.existing_table(*parent).is_none() => return Some(needs_parent),
             Some(parent) => {
                 self.future_rows(*parent, &mention_all(&reference.references), false)?
             }
@@ -272,6 +320,8 @@ impl Diff<'_> {
             equalities.push(format!("parent.{} = {child_column}", identifier(name)));
         }
         let equal = equalities.join(" AND ");
-        Some(format!("{query} AND NOT EXISTS (SELECT FROM {parents} AS parent WHERE {equal})"))
+        Some(format!(
+            "{needs_parent} AND NOT EXISTS (SELECT FROM {parents} AS parent WHERE {equal})"
+        ))
     }
 }

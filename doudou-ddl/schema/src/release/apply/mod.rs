@@ -357,16 +357,13 @@ impl Release {
             let obstacles_before = self.learned.obstacles.len();
             let naming = pass.survey.naming();
             let key = naming.parse(&table);
-            let planned = pass.survey.planned(&key);
             for (changed_table, change) in pass.plan.changes_by_table() {
                 let is_whole_table = matches!(change.object(), Object::Rows | Object::Table);
-                if naming.parse(changed_table) == key
-                    && !is_whole_table
-                    && let Some(planned) = planned
-                {
-                    self.postpone_if_possible(&pass.survey, planned, change, message.clone());
+                if naming.parse(changed_table) == key && !is_whole_table {
+                    self.postpone_change(&pass.survey, &key, change, message.clone());
                 }
             }
+            self.postpone_constraints(&pass.survey, &key, &message);
             if self.learned.obstacles.len() == obstacles_before {
                 return Err(Error::Conflicts(vec![Conflict { table, message }]));
             }

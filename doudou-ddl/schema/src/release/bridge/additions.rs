@@ -87,7 +87,7 @@ impl<'a> TableDiff<'a> {
             column.default = self.temporary_default(own);
             if column.default.is_some() {
                 default_removal = Verdict::waits(&lacking);
-            } else {
+            } else if verdict == Verdict::Now {
                 verdict = Verdict::unless_used(
                     &lacking,
                     "inserts rows without it, and its type or constraints allow no zero value; \
@@ -138,10 +138,15 @@ impl<'a> TableDiff<'a> {
             None => "a column".to_owned(),
         };
         let advice = rename_advice(suspicion);
-        Some(Verdict::refused(format!(
-            "{old} has {resemblance} and no field; {advice}; if it is new, give it a \
-             `fill` or a release of its own; if this version is the older one, run the newer"
-        )))
+        let mut text = format!(
+            "{old} has {resemblance} and no field; {advice}; if it is new, give it a `fill`, or add \
+             it in another deployment"
+        );
+        // Without records, a rollback after a rename looks the same.
+        if self.situation.role == Role::Unrecorded {
+            text += "; if this version is the older one, run the newer";
+        }
+        Some(Verdict::refused(text))
     }
 
     /// Returns the existing columns that the previous or a running version uses, but that match no

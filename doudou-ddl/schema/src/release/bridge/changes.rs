@@ -106,7 +106,7 @@ impl<'a> TableDiff<'a> {
         self.change_options(&mut column, actual);
 
         // A service keeps an unmanaged collation. `doudou ddl sync` reports it, and asks for a flag.
-        if self.situation.role == Role::Recorded
+        if self.situation.role != Role::Command
             && self.situation.facts.has_undeclared_collation(self.own, self.actual, &own.name)
         {
             column.charset.clone_from(&actual.charset);

@@ -52,6 +52,7 @@
 mod additions;
 mod aliases;
 mod changes;
+mod constraints;
 mod creation;
 mod drops;
 mod fills;
@@ -73,13 +74,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Role;
 use crate::declared::{ForeignKey, Table, TableName};
 use crate::naming::{Naming, TableKey};
-use crate::plan::options::ReplacedKey;
+use crate::plan::options::{ReplacedKey, Revision};
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Difference, Verdict, sentence};
 use crate::release::model::meaning::effect;
+use crate::release::model::rule_text::RuleText;
 use crate::release::model::transition::{Action, Task};
 use crate::release::model::version::Version;
 
+pub(crate) use constraints::NewConstraint;
 pub(crate) use order::Late;
 use order::Unready;
 pub(crate) use settled::unsettled;
@@ -114,6 +117,10 @@ pub(crate) struct Situation<'a> {
     /// Whether the program has unfinished data migration steps, which must run before any table
     /// gets a stricter definition.
     pub(crate) has_steps: bool,
+    /// The revision of the saved plan that this sync applies, if it applies one.
+    pub(crate) saved_revision: Option<Revision>,
+    /// Whether the constraints that would wait are planned too, only to count their violations.
+    pub(crate) tries_constraints: bool,
     pub(crate) obstacles: &'a Obstacles,
     pub(crate) late: &'a Late,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
@@ -143,18 +150,24 @@ impl Situation<'_> {
 /// The reasons why changes were refused in earlier plans of this sync.
 pub(crate) type Obstacles = BTreeMap<ObstacleKey, String>;
 
-/// The part of a table whose change was refused. The column's name is in lower case, because a
-/// plan may spell it so.
+/// The part of a table whose change was refused.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ObstacleKey {
-    table: TableKey,
-    /// `None` stands for the table's indexes and constraints.
-    column: Option<String>,
+pub(crate) enum ObstacleKey {
+    /// A column. Its name is in lower case, because a plan may spell it so.
+    Column(TableKey, String),
+    /// The primary key and the full-text indexes.
+    Keys(TableKey),
+    /// Any other constraint that is to be added.
+    Constraint(TableKey, RuleText),
 }
 
 impl ObstacleKey {
+    /// Returns the key of a column or, without one, [`Self::Keys`].
     pub(crate) fn new(table: TableKey, column: Option<&str>) -> Self {
-        Self { table, column: column.map(str::to_lowercase) }
+        match column {
+            Some(name) => Self::Column(table, name.to_lowercase()),
+            None => Self::Keys(table),
+        }
     }
 }
 
@@ -169,9 +182,10 @@ pub(crate) struct Bridge {
     /// The old columns of finished renames, as pairs of table and column name, the latter in lower
     /// case. Dropping them loses no data.
     pub(crate) stale: BTreeSet<(TableKey, String)>,
-    /// The tables that get a unique index although a running version doesn't declare it. If
-    /// existing rows violate the index, the sync continues without it.
-    pub(crate) early_constraints: BTreeSet<TableKey>,
+    /// The constraints that this pass adds to existing tables.
+    pub(crate) new_constraints: Vec<NewConstraint>,
+    /// Whether a new constraint waits, although the stored rows can be tested for it now.
+    pub(crate) has_untried_constraints: bool,
     /// Whether the plan must keep the existing indexes and constraints that `tables` doesn't
     /// declare.
     pub(crate) keeps_undeclared: bool,
@@ -197,8 +211,9 @@ impl Bridge {
         self.unready.append(&mut part.unready);
         self.drops.append(&mut part.drops);
         self.stale.append(&mut part.stale);
-        self.early_constraints.append(&mut part.early_constraints);
+        self.new_constraints.append(&mut part.new_constraints);
         self.keeps_undeclared |= part.keeps_undeclared;
+        self.has_untried_constraints |= part.has_untried_constraints;
         self.keeps_tables |= part.keeps_tables;
     }
 

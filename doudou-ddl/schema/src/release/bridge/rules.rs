@@ -1,18 +1,19 @@
-//! Decides when indexes and constraints can be added, changed and dropped.
+//! Decides when indexes and constraints can be added, changed and dropped. `constraints` decides on
+//! the new ones that reject rows.
 
 use std::collections::BTreeSet;
 
 use super::order::Unready;
+use super::settled;
 use super::state::TableDiff;
-use super::{Role, settled};
 use crate::Program;
-use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind, Table};
-use crate::release::model::difference::{Verdict, cost, sentence};
+use crate::declared::{ForeignKey, Index, IndexKind, Table};
+use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::meaning::{effect, of_rule};
 use crate::release::model::rule::Rule;
 use crate::release::model::rule_text::{RuleKind, RuleText};
 use crate::release::model::transition::Transition;
-use crate::release::model::usage::{TableUse, former_name};
+use crate::release::model::usage::former_name;
 use crate::release::model::version::Version;
 
 /// The two texts by which a struct's index or constraint may be known.
@@ -24,7 +25,7 @@ pub(super) struct RuleTexts {
 }
 
 impl RuleTexts {
-    fn both(&self) -> [&RuleText; 2] {
+    pub(super) fn both(&self) -> [&RuleText; 2] {
         [&self.current, &self.former]
     }
 }
@@ -191,7 +192,11 @@ impl<'a> TableDiff<'a> {
     }
 
     /// Returns the running versions that expect other options or actions than `rule` has.
-    fn needing_old_options(&self, rule: Rule<'_>, texts: &RuleTexts) -> Vec<&'a Version> {
+    pub(super) fn needing_old_options(
+        &self,
+        rule: Rule<'_>,
+        texts: &RuleTexts,
+    ) -> Vec<&'a Version> {
         let options = of_rule(rule);
         let changes_rows = match rule {
             Rule::Foreign(key) => {
@@ -255,8 +260,8 @@ impl<'a> TableDiff<'a> {
         self.table.indexes = indexes;
     }
 
-    /// Decides on an index or constraint that the existing table lacks. It adds exactly one
-    /// difference.
+    /// Decides on an index or constraint that the existing table lacks. The verdict on an index is
+    /// the last difference afterwards.
     fn add_rule(&mut self, rule: Rule<'a>, texts: &RuleTexts) {
         let change = format!("add the {}", texts.current);
 
@@ -276,6 +281,7 @@ impl<'a> TableDiff<'a> {
 
         if let Rule::Index(index) = rule
             && let Some((old, waits)) = self.replaced_unique(index)
+            && !self.tries(rule, texts)
         {
             rule.remove_from(&mut self.table);
             self.table.indexes.push(old.clone());
@@ -297,19 +303,11 @@ impl<'a> TableDiff<'a> {
             return;
         }
 
-        self.add_or_postpone(rule, texts, change, &violating);
-    }
-
-    /// Returns the running versions whose writes a new constraint may reject, because they don't
-    /// declare it.
-    fn may_violate(&self, rule: Rule<'_>, texts: &RuleTexts) -> Vec<&'a Version> {
-        if !rule.restricts() {
-            return Vec::new();
+        if rule.restricts() {
+            self.add_constraint(rule, texts, change, &violating);
+        } else {
+            self.add_plain_index(rule, texts, change);
         }
-        self.having(|used| {
-            let is_declared = texts.both().into_iter().any(|text| declares(used, rule, text));
-            !is_declared && !self.leaves_null(used, rule)
-        })
     }
 
     /// Decides on a new primary key. Unless it only gains the tenant column, it is refused while
@@ -328,157 +326,16 @@ impl<'a> TableDiff<'a> {
         self.need(change, verdict).costs(cost::MAY_COPY);
     }
 
-    /// Decides when an ordinary new index or constraint is created: now, once its columns are
-    /// ready, or once the `violating` versions are gone.
-    fn add_or_postpone(
-        &mut self,
-        rule: Rule<'_>,
-        texts: &RuleTexts,
-        change: String,
-        violating: &[&Version],
-    ) {
-        let is_early = !violating.is_empty() && self.holds_at_once(rule);
-        if is_early {
-            self.bridge.early_constraints.insert(self.key(&self.table));
-        }
-
-        let awaits_columns = self.awaits_primary_key(rule) || self.must_wait(rule);
-        let awaited_versions = if is_early { &[][..] } else { violating };
-        let verdict = if rule.restricts()
-            && let Some(delay) = self.delay(awaited_versions, None)
-        {
-            delay
-        } else if awaits_columns {
+    /// Decides when a new index that rejects no row is created: now, or once its columns are ready.
+    fn add_plain_index(&mut self, rule: Rule<'_>, texts: &RuleTexts, change: String) {
+        let verdict = if self.must_wait(rule) {
+            rule.remove_from(&mut self.table);
             Verdict::Next
         } else {
             Verdict::Now
         };
-
-        let caution = self.new_rule_caution(rule, texts, &verdict, violating);
-        let cost = if let Rule::Index(_) = rule { cost::SCANS } else { self.validation_cost() };
-        let is_added_now = verdict == Verdict::Now;
-        let difference = self.note(change, verdict);
-        difference.costs(cost).states(format!("only the struct has the {}", texts.current));
-        difference.caution = caution;
-        if is_added_now {
-            // The sync continues without an early unique index if existing rows violate it.
-            difference.is_needed = rule.restricts() && !is_early;
-            return;
-        }
-
-        rule.remove_from(&mut self.table);
-
-        // While a unique index is postponed, create a plain index on the same columns, so that
-        // lookups are fast.
-        if let Rule::Index(index) = rule
-            && !awaits_columns
-        {
-            self.table.indexes.push(Index {
-                kind: IndexKind::Plain,
-                deferral: Deferral::Never,
-                is_constraint: false,
-                nulls_not_distinct: false,
-                ..index.clone()
-            });
-        }
-    }
-
-    /// Whether `rule` is a foreign key on a column that the primary key gains only after this pass.
-    /// It waits for that key, because the database would otherwise create a needless index for it.
-    fn awaits_primary_key(&self, rule: Rule<'_>) -> bool {
-        matches!(rule, Rule::Foreign(_))
-            && self.own.key_columns().any(|name| {
-                rule.uses(name) && self.table.key_columns().all(|present| present != name)
-            })
-    }
-
-    /// Returns the warning for a new index or constraint: that nothing enforces it while it waits,
-    /// or else which writes of running versions it makes fail.
-    fn new_rule_caution(
-        &self,
-        rule: Rule<'_>,
-        texts: &RuleTexts,
-        verdict: &Verdict,
-        violating: &[&Version],
-    ) -> Option<String> {
-        if matches!(verdict, Verdict::Waits { .. } | Verdict::Left(_)) {
-            return Some("until then, nothing enforces it".to_owned());
-        }
-        if let Rule::Foreign(key) = rule
-            && self.having(|used| used.rules.contains(&texts.former)).is_empty()
-        {
-            return self.situation.parent_caution(key);
-        }
-
-        let risk = if self.kind().upserts_on_any_index() {
-            "fails to write a duplicate, and an upsert of one in raw SQL changes the other row"
-        } else {
-            "fails to write a duplicate"
-        };
-        sentence(violating, risk)
-    }
-
-    /// Whether a new constraint is created at once, although a running version doesn't declare it.
-    ///
-    /// That is so for a unique index, because a single duplicate written during the wait would
-    /// prevent it permanently. The exception is a running version that would write the same value
-    /// in all its rows.
-    fn holds_at_once(&self, rule: Rule<'_>) -> bool {
-        matches!(rule, Rule::Index(_))
-            && matches!(self.situation.role, Role::Recorded | Role::Command)
-            && self.users.iter().all(|(_, used)| {
-                self.writes_varying_values(used, rule) || self.leaves_null(used, rule)
-            })
-    }
-
-    /// Whether the rows that a version inserts can differ in a column of `rule`. That is so if the
-    /// column's value is computed, or if the version writes the column or one that mirrors it.
-    fn writes_varying_values(&self, used: &TableUse, rule: Rule<'_>) -> bool {
-        self.own.columns.iter().filter(|field| rule.uses(&field.name)).any(|field| {
-            let is_computed =
-                field.fill.is_some() || field.generated.is_some() || !field.has_plain_default();
-            let writes_old_name = self
-                .all_transitions()
-                .filter(|transition| transition.writes(&field.name))
-                .filter_map(Transition::twin)
-                .any(|old| used.column(old).is_some());
-            let writes_it_or_heir =
-                self.with_heirs(&field.name).iter().any(|name| used.column(name).is_some());
-            is_computed || writes_old_name || writes_it_or_heir
-        })
-    }
-
-    /// Whether the rows that a version writes always satisfy `rule`, because the version lacks one
-    /// of its columns and so leaves that `NULL`.
-    pub(super) fn leaves_null(&self, used: &TableUse, rule: Rule<'_>) -> bool {
-        if !rule.accepts_null() {
-            return false;
-        }
-        let fields: Vec<_> =
-            self.own.columns.iter().filter(|field| rule.uses(&field.name)).collect();
-
-        // A check is safe only if the other version has none of its columns. Otherwise that version
-        // could violate it by updating a row that this version has written.
-        if matches!(rule, Rule::Check(_))
-            && fields.iter().any(|field| used.column(&field.name).is_some())
-        {
-            return false;
-        }
-
-        fields
-            .iter()
-            .any(|field| used.column(&field.name).is_none() && self.is_null_if_omitted(field))
-    }
-
-    /// Whether the column of a field is `NULL` after an insert that omits it.
-    fn is_null_if_omitted(&self, field: &Column) -> bool {
-        let has_value = field.has_default() || field.fill.is_some() || field.generated.is_some();
-        // An unfinished migration may give the column values through a trigger or a temporary
-        // default, although the field declares none.
-        let gets_value = self.table.column(&field.name).is_some_and(Column::has_default)
-            || self.all_transitions().any(|transition| transition.writes(&field.name))
-            || self.with_heirs(&field.name).len() > 1;
-        field.nullable && !has_value && !gets_value
+        let fact = format!("only the struct has the {}", texts.current);
+        self.note(change, verdict).costs(cost::SCANS).states(fact);
     }
 
     /// Returns the existing unique index that the index `new` would replace, if a running version
@@ -502,16 +359,6 @@ impl<'a> TableDiff<'a> {
 
 fn is_index(rule: Rule<'_>, kind: IndexKind) -> bool {
     matches!(rule, Rule::Index(index) if index.kind == kind)
-}
-
-/// Whether a version declares `rule` under the text `text`. A foreign key must also have the same
-/// actions, unless the version's record is too old to store them.
-fn declares(used: &TableUse, rule: Rule<'_>, text: &RuleText) -> bool {
-    if !used.rules.contains(text) {
-        return false;
-    }
-    let compares_actions = matches!(rule, Rule::Foreign(_)) && used.meanings.is_some();
-    !compares_actions || used.means(text.as_str(), &of_rule(rule))
 }
 
 /// Whether `table` has an index or constraint with this text and these [options](of_rule).

@@ -176,17 +176,21 @@ impl<'a> TableDiff<'a> {
 
     /// Returns the reason why `column` can't get a stricter definition yet, or `None` if it can.
     ///
-    /// Without a column, it answers for the table's constraints. The reasons are the versions in
+    /// Without a column, it answers for the table's keys. The reasons are the versions in
     /// `needing`, unfinished migration steps, and a refusal earlier in this sync.
     pub(super) fn delay(&self, needing: &[&Version], column: Option<&str>) -> Option<Verdict> {
+        self.delay_of(&ObstacleKey::new(self.key(&self.table), column), needing)
+    }
+
+    /// Like [`delay`](Self::delay), for any part of the table.
+    pub(super) fn delay_of(&self, part: &ObstacleKey, needing: &[&Version]) -> Option<Verdict> {
         if let Some(waits) = Verdict::waits(needing) {
             return Some(waits);
         }
         if self.situation.has_steps {
             return Some(Verdict::Next);
         }
-        let reason =
-            self.situation.obstacles.get(&ObstacleKey::new(self.key(&self.table), column))?;
+        let reason = self.situation.obstacles.get(part)?;
         Some(Verdict::Left(reason.clone()))
     }
 

@@ -12,7 +12,7 @@ use crate::matching;
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::meaning;
-use crate::release::model::transition::{Action, Purpose, Stage, Transition};
+use crate::release::model::transition::{Action, Purpose, Stage, Task, Transition};
 use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
@@ -74,14 +74,16 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
 fn drop_tables(situation: &Situation<'_>, tables: &[&Table], bridge: &mut Bridge) {
     let waits_for_any = Verdict::waits(&readers_of(situation, tables));
 
+    let has_view = tables.iter().any(|table| unfinished_rename(situation.facts, table).is_some());
+
     for table in tables {
-        let mut caution = leftover_view_caution(situation.facts, table);
+        let mut caution = None;
         let verdict = if let Some(waits) = Verdict::waits(&readers_of(situation, &[table])) {
             waits
         } else if let Some(waits) = &waits_for_any {
             caution = Some("it is unused, but tables are dropped together; to drop it now, name only it with `--drop-table`".to_owned());
             waits.clone()
-        } else if situation.late.table_drops {
+        } else if situation.late.table_drops || has_view {
             Verdict::Next
         } else {
             Verdict::Now
@@ -89,6 +91,7 @@ fn drop_tables(situation: &Situation<'_>, tables: &[&Table], bridge: &mut Bridge
 
         if waits_for_any.is_none() {
             bridge.drops.push((table.full_name(), None));
+            drop_view(situation.facts, table, bridge);
         }
         bridge.keeps_tables |= verdict != Verdict::Now;
         bridge.note(table, "drop the table".to_owned(), verdict).caution = caution;
@@ -97,21 +100,35 @@ fn drop_tables(situation: &Situation<'_>, tables: &[&Table], bridge: &mut Bridge
 
 /// Returns the versions and external readers that use any of `tables`.
 fn readers_of<'a>(situation: &Situation<'a>, tables: &[&Table]) -> Vec<&'a Version> {
-    let naming = &situation.facts.naming;
+    let facts = situation.facts;
+    let mut names = Vec::new();
+    for table in tables {
+        names.push(facts.naming.of(table));
+        names.extend(unfinished_rename(facts, table).map(|rename| rename.view_key(&facts.naming)));
+    }
     let mut readers = situation.readers.clone();
-    readers.retain(|version| tables.iter().any(|table| version.tables.has(&naming.of(table))));
+    readers.retain(|version| names.iter().any(|name| version.tables.has(name)));
     readers
 }
 
-/// Returns a warning if a table is dropped during its rename, which leaves the view behind.
-fn leftover_view_caution(facts: &Facts, table: &Table) -> Option<String> {
+/// Returns the transition of the view that provides the next name of `table`, if it has one.
+fn unfinished_rename<'a>(facts: &'a Facts, table: &Table) -> Option<&'a Transition> {
     let key = facts.naming.of(table);
-    let rename =
-        facts.records.table_renames().find(|rename| rename.table_key(&facts.naming) == key)?;
-    let view = &rename.target;
-    Some(format!(
-        "the view `{view}` of its unfinished rename isn't dropped with it; drop that with SQL"
-    ))
+    facts.records.table_renames().find(|rename| rename.table_key(&facts.naming) == key)
+}
+
+/// Plans to drop the view of a table's unfinished rename. The next pass drops the table.
+fn drop_view(facts: &Facts, table: &Table, bridge: &mut Bridge) {
+    let Some(rename) = unfinished_rename(facts, table) else { return };
+    bridge.tables.push(table.clone());
+    bridge.tasks.push(Task {
+        table: table.full_name(),
+        key: facts.naming.of(table),
+        transition: rename.clone(),
+        action: Action::DropAlias,
+        precedes: None,
+        reads_unnamed: false,
+    });
 }
 
 impl TableDiff<'_> {

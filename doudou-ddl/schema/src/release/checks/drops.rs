@@ -19,8 +19,8 @@ pub(super) async fn collations(Review { pass, changed_tables, .. }: Review<'_>) 
                 && pass.survey.facts.has_undeclared_collation(planned, actual, name)
             {
                 let text = format!(
-                    "`{name}` loses its collation, which changes how its texts compare; to keep \
-                     it, declare it as `inspect --format rust` shows"
+                    "`{name}` would lose its collation, which changes how its texts compare; give \
+                     its field the `collation` that it has, or the one that it should get"
                 );
                 findings.push(Finding::of_table(&planned.name, text));
             }

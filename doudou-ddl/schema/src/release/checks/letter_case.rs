@@ -6,11 +6,34 @@ use std::collections::{HashMap, HashSet};
 use super::lookalikes::is_of_other_service;
 use super::{Findings, Review};
 use crate::declared::Table;
-use crate::naming::{Naming, TableKey};
-use crate::release::Mode;
+use crate::naming::{Naming, TableKey, parse_name};
+use crate::plan::Error;
 use crate::release::model::finding::Finding;
+use crate::release::{Mode, Role};
 
-pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
+/// Finds the twins whose rows a service has used, and would now start without.
+pub(super) async fn hiding(review: Review<'_>) -> Findings {
+    // Most starts find all their tables, and need no further query.
+    let facts = &review.pass.survey.facts;
+    if facts.wanted.iter().all(|own| facts.table_of(own).is_some()) {
+        return Ok(Vec::new());
+    }
+    let twins = twins(review).await?.into_iter();
+    Ok(twins.filter(|twin| twin.hides_rows).map(|twin| twin.finding).collect())
+}
+
+/// Finds the other twins.
+pub(super) async fn others(review: Review<'_>) -> Findings {
+    let twins = twins(review).await?.into_iter();
+    Ok(twins.filter(|twin| !twin.hides_rows).map(|twin| twin.finding).collect())
+}
+
+struct Twin {
+    finding: Finding,
+    hides_rows: bool,
+}
+
+async fn twins(Review { release, connection, pass, .. }: Review<'_>) -> Result<Vec<Twin>, Error> {
     let naming = pass.survey.naming();
     if release.settings.mode == Mode::Off || naming.ignores_case() {
         return Ok(Vec::new());
@@ -23,7 +46,7 @@ pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) 
     let declared: HashSet<_> =
         release.tables.iter().flat_map(|own| naming.former(own).chain([naming.of(own)])).collect();
 
-    let mut findings = Vec::new();
+    let mut twins = Vec::new();
     for name in &existing {
         let key = naming.parse(name);
         let Some(own) = structs.get(&without_case(&key)) else { continue };
@@ -47,9 +70,17 @@ pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) 
         } else {
             continue;
         };
-        findings.push(Finding::of_table(own.full_name(), text));
+
+        let was_used = pass.survey.versions().any(|version| {
+            version.service == release.version.service && version.table(own).is_some()
+        });
+        let hides_rows = release.role == Role::Recorded
+            && was_used
+            && !has_own_table
+            && connection.has_rows(&parse_name(name)).await?;
+        twins.push(Twin { finding: Finding::of_table(own.full_name(), text), hides_rows });
     }
-    Ok(findings)
+    Ok(twins)
 }
 
 /// Returns the text that is equal for a table and its twins.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::letter_case::without_case;
+use super::table::{HIDDEN_ROWS, HIDDEN_ROWS_ELSEWHERE};
 use super::{Findings, Review};
 use crate::declared::Table;
 use crate::matching::{Fate, Name, Scope};
@@ -40,18 +41,34 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
 
     let mut findings = Vec::new();
     for own in &release.tables {
-        if !created.contains(&naming.of(own)) || own.partition_of.is_some() {
+        if !created.contains(&naming.of(own))
+            || own.partition_of.is_some()
+            || is_reported(pass, own)
+        {
             continue;
         }
         let text = match candidates.most_alike(own)[..] {
             [] => continue,
-            [old] => rename_advice(naming, old, &release.options.prefix),
+            [old] => format!(
+                "the new table is empty; if it was `{old}`, write `#[dd(rename_from = \"{}\")]` \
+                 on its struct to keep the rows",
+                bare_name(naming, old, &release.options.prefix)
+            ),
             _ => "the new table is empty; if it was renamed, give its struct a `rename_from` to keep the rows"
                 .to_owned(),
         };
         findings.push(Finding::of_table(own.full_name(), text));
     }
     Ok(findings)
+}
+
+/// Whether an earlier check has found that the new table of `own` may hide rows.
+fn is_reported(pass: &Pass, own: &Table) -> bool {
+    let table = Some(own.full_name().to_string());
+    let mut findings = pass.findings.iter();
+    findings.any(|finding| {
+        [HIDDEN_ROWS, HIDDEN_ROWS_ELSEWHERE].contains(&finding.check) && finding.table == table
+    })
 }
 
 /// Returns the tables on which a statement of the pass has this effect.
@@ -81,20 +98,15 @@ fn unclaimed_tables(release: &Release, pass: &Pass) -> BTreeSet<TableKey> {
     unclaimed
 }
 
-/// Returns the advice for a new table that looks like the table `old`.
-fn rename_advice(naming: &Naming, old: &str, prefix: &str) -> String {
-    // A `rename_from` has neither the namespace nor the prefix.
-    let local = old.rsplit('.').next().unwrap_or(old);
-    let bare = naming.without_prefix(local, prefix).unwrap_or(local);
-    format!(
-        "the new table is empty; if it was `{old}`, write `#[dd(rename_from = \"{bare}\")]` \
-         on its struct to keep the rows"
-    )
+/// Returns the name of a table as an attribute has it: without the namespace and the prefix.
+pub(super) fn bare_name<'a>(naming: &Naming, table: &'a str, prefix: &str) -> &'a str {
+    let local = table.rsplit('.').next().unwrap_or(table);
+    naming.without_prefix(local, prefix).unwrap_or(local)
 }
 
 /// The tables that a new one may have been. The names of their columns are in lower case.
 #[derive(Default)]
-struct Candidates<'a> {
+pub(super) struct Candidates<'a> {
     columns_by_table: BTreeMap<&'a str, BTreeSet<String>>,
     tables_by_column: HashMap<String, Vec<&'a str>>,
 }
@@ -108,14 +120,14 @@ struct Rating {
 }
 
 impl<'a> Candidates<'a> {
-    fn add(&mut self, table: &'a str, column: &str) {
+    pub(super) fn add(&mut self, table: &'a str, column: &str) {
         self.columns_by_table.entry(table).or_default().insert(column.to_lowercase());
         self.tables_by_column.entry(column.to_lowercase()).or_default().push(table);
     }
 
     /// Returns the table that is most like the struct `own`, several if they are equally close, or
     /// none if none is close enough.
-    fn most_alike(&self, own: &Table) -> Vec<&'a str> {
+    pub(super) fn most_alike(&self, own: &Table) -> Vec<&'a str> {
         let mut names = BTreeSet::new();
         for field in &own.columns {
             names.insert(field.name.to_lowercase());

@@ -7,6 +7,7 @@ mod clocks;
 mod drops;
 mod external;
 mod firing;
+mod hidden;
 mod hidden_code;
 mod letter_case;
 mod logins;

@@ -46,9 +46,7 @@ pub(super) async fn uncopied(Review { connection, pass, .. }: Review<'_>) -> Fin
                 else {
                     continue;
                 };
-                let any_row =
-                    format!("SELECT 1 FROM {} LIMIT 1", connection.dialect().table(table));
-                if connection.count(&any_row).await?.is_some() {
+                if connection.has_rows(table).await? {
                     let text = format!(
                         "the table is new, so there are no rows to copy {source} to; first create the \
                          table and insert its rows, and then add the field"

@@ -1,7 +1,7 @@
 //! Lists the checks in the order in which they run, each with its level by role.
 
 use super::{
-    Check, Phase, Test, clocks, drops, external, firing, hidden_code, letter_case, logins,
+    Check, Phase, Test, clocks, drops, external, firing, hidden, hidden_code, letter_case, logins,
     lookalikes, narrow, planner, prefix, references, sources, unreadable, values, variants,
     verdicts,
 };
@@ -13,6 +13,8 @@ pub const INVENTED_VALUE: &str = "invented-value";
 /// The name of the check whose findings are about the server and the account, not about a change.
 pub const PLANNER: &str = "planner";
 
+pub(super) const HIDDEN_ROWS: &str = "hidden-rows";
+pub(super) const HIDDEN_ROWS_ELSEWHERE: &str = "hidden-rows-elsewhere";
 const FORGOTTEN_PREFIX: &str = "forgotten-prefix";
 const UNREADABLE_ZERO: &str = "unreadable-zero";
 
@@ -49,10 +51,10 @@ pub(super) const CHECKS: &[Check] = &[
     },
     Check {
         name: "retargeted-key",
-        finds: "A foreign key that keeps its values, but now refers to other columns, as beside a `fill` that replaces its parent's key.",
-        command: WARNING,
-        service: WARNING,
-        test: Test::Verdicts(references::retargeted),
+        finds: "In a table with rows: a foreign key that keeps its values, but now refers to columns with other values, as beside a `fill` that replaces its parent's key.",
+        command: REFUSAL,
+        service: REFUSAL,
+        test: Test::PlanOr(|review| Box::pin(references::in_rows(review)), references::predict),
     },
     Check {
         name: "unreadable-rows",
@@ -76,11 +78,18 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Survey, |review| Box::pin(external::unknown(review))),
     },
     Check {
+        name: "hidden-twin",
+        finds: "Outside development: a table of this service that is missing, while one with rows has its name in another letter case, as after a restore from another server.",
+        command: OFF,
+        service: REFUSAL,
+        test: Test::Database(Phase::Survey, |review| Box::pin(letter_case::hiding(review))),
+    },
+    Check {
         name: "letter-case",
-        finds: "A table whose name differs from that of a struct's table only in letter case.",
+        finds: "Any other table whose name differs from that of a struct's table only in letter case.",
         command: WARNING,
         service: WARNING,
-        test: Test::Database(Phase::Survey, |review| Box::pin(letter_case::twins(review))),
+        test: Test::Database(Phase::Survey, |review| Box::pin(letter_case::others(review))),
     },
     Check {
         name: "omitted-external-column",
@@ -105,8 +114,8 @@ pub(super) const CHECKS: &[Check] = &[
     },
     Check {
         name: "lost-collation",
-        finds: "A column that loses a collation which its field doesn't state.",
-        command: WARNING,
+        finds: "A column that would lose a collation which its field doesn't state, together with values. Alone, that loss needs `--allow-drop`. A service keeps the collation.",
+        command: REFUSAL,
         service: OFF,
         test: Test::Database(Phase::Plan, |review| Box::pin(drops::collations(review))),
     },
@@ -202,8 +211,22 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Plan, |review| Box::pin(clocks::writers_zone(review))),
     },
     Check {
+        name: HIDDEN_ROWS,
+        finds: "Outside development: a new table that looks like one with rows which loses its struct, or a new required column without a `default` or a `fill` in a table with rows where another column loses its field. Only what the service's previous version declared counts.",
+        command: OFF,
+        service: REFUSAL,
+        test: Test::PlanOr(|review| Box::pin(hidden::in_rows(review)), hidden::predict),
+    },
+    Check {
+        name: HIDDEN_ROWS_ELSEWHERE,
+        finds: "The same in development or without rows, because production may refuse it.",
+        command: OFF,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(hidden::elsewhere(review))),
+    },
+    Check {
         name: "renamed-table",
-        finds: "A new table that looks like one without a struct.",
+        finds: "Any other new table that looks like one without a struct.",
         command: WARNING,
         service: WARNING,
         test: Test::Database(Phase::Plan, |review| Box::pin(lookalikes::tables(review))),

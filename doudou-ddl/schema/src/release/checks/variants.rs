@@ -67,9 +67,8 @@ async fn added_without_value(
             if let Some((own, field)) = without_value(&pass.survey, planned, change)
                 && is_enum(release, &pass.survey, own, field)
             {
-                let table = connection.dialect().table(&changed_table.stored);
-                let row = connection.count(&format!("SELECT 1 FROM {table} LIMIT 1")).await?;
-                let found = if row.is_some() { Tables::WithRows } else { Tables::Empty };
+                let has_rows = connection.has_rows(&changed_table.stored).await?;
+                let found = if has_rows { Tables::WithRows } else { Tables::Empty };
                 if found == wanted {
                     fields.push((own, field));
                 }

@@ -5,6 +5,7 @@
 //! looks for unmanaged objects.
 
 pub(crate) mod former;
+mod kept;
 pub(crate) mod local_times;
 mod parents;
 mod triggers;
@@ -207,6 +208,7 @@ impl Release {
         let naming = connection.naming();
         let records = store::read(connection).await?;
         let mut facts = Facts::new(connection.kind(), naming.clone(), records, self.tables.clone());
+        self.allow_omitting_kept_columns(&mut facts);
 
         // Without records, external tables and attributes that the planner ignores, the command
         // has nothing to decide. It passes the structs to the planner as they are.

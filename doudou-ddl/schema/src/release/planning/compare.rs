@@ -70,6 +70,8 @@ pub fn compare_with(
         successors: vec![None; facts.wanted.len()],
         has_ancestor: true,
         has_steps: false,
+        saved_revision: None,
+        tries_constraints: false,
         obstacles: &Obstacles::new(),
         late: &Late::default(),
         filled: &BTreeSet::new(),
@@ -80,7 +82,8 @@ pub fn compare_with(
 
     // The checks take their levels from a sync's role and settings.
     let settings = Settings { numbered_enums, ..Settings::default() };
-    let release = Release::new(Vec::new(), Options::default(), Role::Recorded, version)
+    let new_version = Version::new("", "new", kind, &facts.wanted, Duration::ZERO);
+    let release = Release::new(Vec::new(), Options::default(), Role::Recorded, new_version)
         .with_settings(settings);
     let survey = Survey { facts, bridge, has_started: false };
     let findings = checks::predict(&release, &survey);

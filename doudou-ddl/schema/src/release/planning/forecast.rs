@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::Connection;
 use crate::declared::{Column, Table};
 use crate::naming::{Naming, TableKey};
+use crate::plan::options::Revision;
 use crate::plan::{
     Allow, Change, Cost, Edit, Effect, Error, Kept, Object, Options, Plan, Statement, Work,
     refused, split_alter,
@@ -25,6 +26,8 @@ const HORIZON: usize = 24;
 pub struct Forecast {
     /// The SQL, in order. A statement may begin with its cost in a comment.
     pub statements: Vec<String>,
+    /// The names of the triggers, by the position of each statement that has their bodies.
+    pub triggers: BTreeMap<usize, String>,
     /// The number of the first statements that work on triggers, views and rows.
     pub(crate) task_statements: usize,
     /// The changes from the present tables to the final ones.
@@ -70,18 +73,21 @@ impl Release {
             return Ok(Forecast::default());
         }
 
-        let Simulation { statements, end, facts, renamed, replaced_views } =
+        let Simulation { statements, triggers, end, facts, renamed, replaced_views } =
             self.simulate(connection, &pass.survey);
         let mut forecast = Forecast {
             task_statements: statements.len(),
             statements,
+            triggers,
             renamed,
             ..Forecast::default()
         };
 
         // Plan the way from the present tables to the final ones, and keep the part of it that the
         // first plan doesn't make.
-        let options = Options { replaced_views, ..self.options(&end, &facts) };
+        let follows_additions =
+            !self.options.saved_revision.is_some_and(Revision::stops_at_random_defaults);
+        let options = Options { follows_additions, replaced_views, ..self.options(&end, &facts) };
         match connection.plan(&end.tables, &options).await {
             Ok(plan) => {
                 let bridge = Bridge { tables: end.tables, stale: end.stale, ..Bridge::default() };
@@ -118,6 +124,7 @@ impl Release {
         release.learned.late = Late::default();
 
         let mut statements = Vec::new();
+        let mut triggers = BTreeMap::new();
         let mut stale = bridge.stale.clone();
         let mut replaced_views = BTreeSet::new();
         for _ in 0..HORIZON {
@@ -125,12 +132,18 @@ impl Release {
             let mut actual: Vec<_> = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
             for (task, table) in bridge.due_tasks(naming) {
-                statements.extend(task.statements(dialect, table));
+                let mut operations = task.operations(dialect, table);
+                for operation in &operations {
+                    if let Operation::CreateTrigger(_) | Operation::ReplaceTrigger(_) = operation {
+                        triggers.insert(statements.len(), task.transition.name());
+                    }
+                    statements.extend(operation.statement(dialect, table));
+                }
 
                 // A transition keeps a record only if the last operation of its task stores one.
                 let transitions = &mut facts.records.transitions;
                 transitions.retain(|transition| transition.number != task.transition.number);
-                if let Some(Operation::Store(transition)) = task.operations(dialect, table).pop() {
+                if let Some(Operation::Store(transition)) = operations.pop() {
                     transitions.push(transition);
                 }
 
@@ -141,6 +154,9 @@ impl Release {
                     }
                     Action::ReplaceAlias => {
                         rename_table(naming, &mut actual, &task.key, target);
+                        replaced_views.insert(task.transition.view_key(naming));
+                    }
+                    Action::DropAlias => {
                         replaced_views.insert(task.transition.view_key(naming));
                     }
                     _ => {}
@@ -169,7 +185,7 @@ impl Release {
         let under_final_name =
             |(table, column)| (renamed.get(&table).cloned().unwrap_or(table), column);
         let end = Bridge { stale: stale.into_iter().map(under_final_name).collect(), ..bridge };
-        Simulation { statements, end, facts, renamed, replaced_views }
+        Simulation { statements, triggers, end, facts, renamed, replaced_views }
     }
 }
 
@@ -177,13 +193,15 @@ impl Release {
 struct Simulation {
     /// The SQL of all tasks.
     statements: Vec<String>,
+    /// See [`Forecast::triggers`].
+    triggers: BTreeMap<usize, String>,
     /// The final tables, and the old columns of all finished renames.
     end: Bridge,
     /// The facts of the last pass.
     facts: Facts,
     /// See [`Forecast::renamed`].
     renamed: BTreeMap<TableKey, TableKey>,
-    /// The views whose tables have taken their names.
+    /// The views that are gone, because their tables have taken their names or are to be dropped.
     replaced_views: BTreeSet<TableKey>,
 }
 

@@ -19,7 +19,8 @@ struct Place<'a> {
 }
 
 impl Release {
-    /// Leaves these columns as they are, with their indexes and constraints. Each is `table.column`.
+    /// Keeps these columns, with their indexes and constraints. Each is `table.column`. A required
+    /// one gets a default or becomes nullable, so that the struct's inserts can omit it.
     ///
     /// # Errors
     /// A column doesn't exist, or a query fails.

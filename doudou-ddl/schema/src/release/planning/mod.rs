@@ -6,6 +6,7 @@ mod definition;
 mod edit_text;
 pub(crate) mod forecast;
 mod kept;
+mod obstacles;
 pub(crate) mod saved;
 mod successors;
 pub(crate) mod undone;
@@ -13,18 +14,16 @@ mod unmanaged;
 mod unmanaged_drops;
 
 use crate::Connection;
-use crate::Program;
 use crate::declared::Table;
 use crate::fills::{Fill, fills};
 use crate::naming::{Naming, TableKey};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, Risk, Sign, Statement,
 };
-use crate::release::bridge::{Bridge, Late, ObstacleKey};
+use crate::release::bridge::{Bridge, Late};
 use crate::release::checks::{self, Phase};
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
-use crate::release::model::rule::Rule;
 use crate::release::model::transition::Action;
 use crate::release::survey::TableStatements;
 use crate::release::{Mode, Pass, Release, Role, Survey};
@@ -76,6 +75,10 @@ impl Release {
                 return Ok(pass);
             }
 
+            if let Some(refused) = Box::pin(self.try_waiting_constraints(connection, &pass)).await {
+                return Ok(refused);
+            }
+
             let Survey { bridge, facts, .. } = &pass.survey;
             let watched_before = connection.watched_tables();
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
@@ -100,13 +103,7 @@ impl Release {
             Box::pin(self.refuse_breakage(connection, &mut pass, &changed_tables)).await?;
 
             let obstacles_before = self.learned.obstacles.len();
-            for (table, change) in pass.plan.changes_by_table() {
-                if change.is_refused(allow)
-                    && let Some(table) = pass.survey.planned(&pass.survey.naming().parse(table))
-                {
-                    self.postpone_if_possible(&pass.survey, table, change, refusal_reason(change));
-                }
-            }
+            Box::pin(self.postpone_refused(connection, &pass)).await?;
             if self.learned.obstacles.len() == obstacles_before {
                 checks::run(Phase::Plan, self, connection, &mut pass, &changed_tables).await?;
                 return Ok(pass);
@@ -212,49 +209,6 @@ impl Release {
             is_named && difference.verdict != Verdict::Now
         })
     }
-
-    /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the
-    /// sync may not continue without the change.
-    pub(crate) fn postpone_if_possible(
-        &mut self,
-        survey: &Survey,
-        table: &Table,
-        change: &Change,
-        reason: String,
-    ) {
-        let column = match change.object() {
-            Object::Column(name) => Some(name),
-            _ => None,
-        };
-
-        let key = survey.naming().of(table);
-        let is_early_constraint =
-            column.is_none() && survey.bridge.early_constraints.contains(&key);
-        let can_wait = if self.role == Role::Command {
-            // A refusal in the command's first pass stops it before it has changed anything.
-            self.learned.has_changed
-        } else {
-            // A service may go without a constraint only if it, or its previous version, has
-            // already run without it.
-            column.is_some() || survey.has_started || self.inherits_constraints(survey, &key)
-        };
-
-        if is_early_constraint || can_wait {
-            self.learned.obstacles.entry(ObstacleKey::new(key, column)).or_insert(reason);
-        }
-    }
-
-    /// Whether the service's previous version already declared all constraints that this version
-    /// declares on `table`. If one is missing, that version has run without it too.
-    fn inherits_constraints(&self, survey: &Survey, table: &TableKey) -> bool {
-        let Some(own) = survey.naming().find(&self.tables, table) else { return false };
-        let Some(previous) = self.previous(&survey.facts.records) else { return false };
-        let Some(used) = previous.table(own) else { return false };
-
-        // One obstacle postpones all new constraints of the table, so all of them must be inherited.
-        let mut constraints = Rule::all(own).filter(|rule| rule.restricts());
-        constraints.all(|rule| used.rules.contains(&rule.text()))
-    }
 }
 
 /// Blocks adding a column to a non-empty table if the existing rows would get a zero value that the
@@ -303,25 +257,4 @@ fn column_addition<'a>(
         plan.statements.iter_mut().filter(|statement| naming.parse(&statement.table) == key);
     let mut changes = statements.flat_map(|statement| &mut statement.changes);
     changes.find(|change| change.sign() == Sign::Add && change.object() == Object::Column(column))
-}
-
-/// Returns a message that says why a planned change was refused, and how an operator can resolve
-/// it.
-fn refusal_reason(change: &Change) -> String {
-    let advice = match change.allow {
-        Some(Allow::Drop) => format!("needs `{Program} sync --allow-drop`"),
-        Some(Allow::DataLoss) => {
-            format!(
-                "needs `{Program} sync --allow-data-loss`, unless another version uses the values"
-            )
-        }
-        None => change.advice().to_owned(),
-    };
-
-    if let Some(stake) = &change.at_stake
-        && let Some(rows) = stake.rows
-    {
-        return format!("{advice} ({stake}: {rows})");
-    }
-    advice
 }

@@ -259,8 +259,7 @@ impl Origins<'_> {
                 return Ok(names.map(|names| format!("the partitions {names}")));
             }
             Removal::Collation(name) => {
-                self.has_records
-                    && self.survey.facts.has_undeclared_collation(planned, actual, name)
+                self.survey.facts.has_undeclared_collation(planned, actual, name)
             }
             Removal::PrimaryKey => planned.primary_key.is_none(),
             // Any other column needs the permission for its values.

@@ -90,6 +90,8 @@ impl Release {
                 .other_versions_of_service(records)
                 .any(|version| own.follows(version)),
             has_steps: self.steps.iter().any(|step| !records.steps.contains_key(step)),
+            saved_revision: self.options.saved_revision,
+            tries_constraints: self.learned.tries_constraints,
             obstacles: &self.learned.obstacles,
             late: &self.learned.late,
             filled: &self.learned.filled,
@@ -179,6 +181,22 @@ impl Release {
     /// Returns the most recently seen version of this service, other than this version.
     pub(crate) fn previous<'a>(&self, records: &'a Records) -> Option<&'a Version> {
         self.other_versions_of_service(records).min_by_key(|version| version.absent_for)
+    }
+
+    /// Returns the versions of this service that this one replaces: that with the latest heartbeat,
+    /// and that which was recorded last. A rollback or a hotfix doesn't replace a later version.
+    pub(crate) fn replaced_versions<'a>(&self, records: &'a Records) -> Vec<&'a Version> {
+        let own = records.version(&self.version.id).unwrap_or(&self.version);
+        let mut others = records.versions.iter().filter(|version| {
+            let is_related = version.service == own.service && version.id != own.id;
+            is_related && version.has_started && !version.is_reader()
+        });
+        let last_seen = others.clone().min_by_key(|version| version.absent_for);
+
+        let mut replaced: Vec<_> = last_seen.into_iter().chain(others.next_back()).collect();
+        replaced.dedup_by(|one, other| one.id == other.id);
+        replaced.retain(|version| !version.follows(own));
+        replaced
     }
 
     /// Returns a placeholder version for an earlier program that didn't record itself. It uses the

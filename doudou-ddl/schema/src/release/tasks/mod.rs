@@ -183,7 +183,9 @@ impl Task {
         }
 
         match operation {
-            Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
+            Operation::Run(sql)
+            | Operation::CreateTrigger(sql)
+            | Operation::ReplaceTrigger(sql) => {
                 let sql = connection.with_clock(sql);
                 let doing = format!("changing the trigger or view for {target}");
                 connection.query(&doing, &sql).await?;

@@ -16,8 +16,10 @@ const NO_ROWS: &str = "1 = 0";
 
 /// One step of a task. A task's last operation always updates or deletes the record of its transition.
 pub(crate) enum Operation {
-    /// Runs SQL that creates, changes or removes a trigger or a view, or that ends a backfill.
+    /// Runs SQL that removes a trigger, changes a view, or ends a backfill.
     Run(String),
+    /// Creates a trigger.
+    CreateTrigger(String),
     /// Replaces a trigger that is in use, which must keep all writers out meanwhile.
     ReplaceTrigger(String),
     /// Updates the existing rows in batches.
@@ -36,9 +38,10 @@ impl Operation {
     /// Returns the SQL as it is shown, unless the operation only changes doudou's own records.
     pub(crate) fn statement(&self, dialect: &dyn Dialect, table: &Table) -> Option<String> {
         match self {
-            Self::Run(sql) | Self::ReplaceTrigger(sql) | Self::Try { query: sql, .. } => {
-                Some(sql.clone())
-            }
+            Self::Run(sql)
+            | Self::CreateTrigger(sql)
+            | Self::ReplaceTrigger(sql)
+            | Self::Try { query: sql, .. } => Some(sql.clone()),
             Self::Update(backfill) => Some(backfill.statement(dialect, table)),
             Self::ExpectNone { query, .. } => Some(format!("/* must find no row */ {query}")),
             Self::Store(_) | Self::Forget => None,
@@ -398,7 +401,7 @@ impl OperationBuilder<'_> {
     }
 
     fn create_trigger(&self, source: ValueOrigin<'_>) -> Operation {
-        Operation::Run(self.dialect.create(&self.trigger(source)))
+        Operation::CreateTrigger(self.dialect.create(&self.trigger(source)))
     }
 
     /// Returns the operation that replaces a trigger which is in use, so that no write passes

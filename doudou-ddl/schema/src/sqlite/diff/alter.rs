@@ -206,7 +206,7 @@ impl<'a> Columns<'a> {
             return is_stored.then_some(name);
         }
 
-        let field = options.field(&table.name, &column.name);
+        let field = options.field(crate::sqlite::NAMING.parse(&table.name), &column.name);
         let source = self.relabel(column, stored, field);
         let mut conversion = convert(&source, stored.recorded.as_ref(), ty);
         if let Some(field) = field

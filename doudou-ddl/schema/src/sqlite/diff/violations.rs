@@ -50,7 +50,15 @@ impl<'a> Outlook<'a> {
     /// Returns a subquery with these columns, unless the value of one is unknown.
     fn rows<'n>(&self, columns: impl IntoIterator<Item = &'n str>) -> Option<String> {
         // The constant keeps the list valid without columns.
-        let mut list = vec!["1".to_owned()];
+        self.select(vec!["1".to_owned()], columns)
+    }
+
+    /// Returns a subquery with the values of `list`, and then these columns.
+    fn select<'n>(
+        &self,
+        mut list: Vec<String>,
+        columns: impl IntoIterator<Item = &'n str>,
+    ) -> Option<String> {
         for name in columns.into_iter().map(|name| identifier(&name.to_ascii_lowercase())) {
             list.push(format!("{} AS {name}", self.values.get(&name)?));
         }
@@ -59,6 +67,18 @@ impl<'a> Outlook<'a> {
             list.join(", "),
             identifier(&self.comparison.table.name)
         ))
+    }
+
+    /// Like [`rows`](Self::rows), and with the primary key, so that a person can tell the rows apart.
+    fn rows_with_key<'n>(&'n self, columns: impl IntoIterator<Item = &'n str>) -> Option<String> {
+        let key = self.comparison.table.primary_key.iter().flat_map(Index::columns);
+        let mut names: Vec<_> = key.filter(|name| self.rows([*name]).is_some()).collect();
+        for name in columns {
+            if !names.iter().any(|other| other.eq_ignore_ascii_case(name)) {
+                names.push(name);
+            }
+        }
+        if names.is_empty() { self.rows(names) } else { self.select(Vec::new(), names) }
     }
 
     /// Whether one of these columns gets a new definition.
@@ -77,14 +97,15 @@ impl<'a> Outlook<'a> {
             (IndexKey::Expression(_), _) => None,
         });
         let parts: Vec<String> = parts.collect::<Option<_>>()?;
-        let query = format!(
-            "SELECT coalesce(sum(n - 1), 0) FROM \
-             (SELECT count(*) AS n FROM {} WHERE {} NOT NULL GROUP BY {})",
+        let keys = parts.join(", ");
+        let groups = format!(
+            "FROM {} WHERE {} NOT NULL GROUP BY {keys}",
             self.rows(index.columns())?,
             parts.join(" NOT NULL AND "),
-            parts.join(", ")
         );
-        Some(AtStake::new(query, "duplicate rows"))
+        let query = format!("SELECT coalesce(sum(n - 1), 0) FROM (SELECT count(*) AS n {groups})");
+        let finder = format!("SELECT {keys}, count(*) {groups} HAVING count(*) > 1");
+        Some(AtStake::new(query, "duplicate rows").found_by(finder))
     }
 
     /// Returns guards for the declared primary key, checks and foreign keys that rows may violate.
@@ -131,7 +152,9 @@ impl<'a> Outlook<'a> {
         let rows = self.rows(columns())?;
         let condition = &check.sql["CHECK".len()..];
         let query = format!("SELECT count(*) FROM {rows} WHERE NOT {condition}");
-        let at_stake = AtStake::new(query, "rows that violate it");
+        let finder =
+            format!("SELECT * FROM {} WHERE NOT {condition}", self.rows_with_key(columns())?);
+        let at_stake = AtStake::new(query, "rows that violate it").found_by(finder);
         let (kind, name) = title(check);
         Some(guard(Object::Attached(&format!("{kind} {name}")), "", Some(at_stake)))
     }
@@ -178,9 +201,14 @@ impl<'a> Outlook<'a> {
             conditions.push(format!("NOT EXISTS (SELECT 1 FROM {parent} parent WHERE {joins})"));
         }
 
-        let rows = self.rows(key.columns.iter().map(String::as_str))?;
-        let query = format!("SELECT count(*) FROM {rows} child WHERE {}", conditions.join(" AND "));
-        Some(AtStake::new(query, format!("rows that refer to no row of `{}`", key.table)))
+        let columns = || key.columns.iter().map(String::as_str);
+        let condition = conditions.join(" AND ");
+        let query =
+            format!("SELECT count(*) FROM {} child WHERE {condition}", self.rows(columns())?);
+        let finder =
+            format!("SELECT * FROM {} child WHERE {condition}", self.rows_with_key(columns())?);
+        let cause = format!("rows that refer to no row of `{}`", key.table);
+        Some(AtStake::new(query, cause).found_by(finder))
     }
 }
 

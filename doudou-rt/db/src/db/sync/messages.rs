@@ -157,7 +157,7 @@ fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
             let rows = if let Some(stake) = &change.at_stake
                 && let Some(count) = stake.rows
             {
-                format!(" ({stake}: {count})")
+                format!(" ({stake}: {count}){}", change.how_to_find_rows())
             } else {
                 String::new()
             };

@@ -1,8 +1,9 @@
 //! The events of a year: releases, rollbacks, hotfixes, commands, restores and development runs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use doudou_schema::release::{Role, Verdict, compare};
+use doudou_schema::release::{Role, compare_with};
 
 use super::model::{Build, Year};
 use super::probes::Probe;
@@ -96,9 +97,13 @@ impl Year {
         let edits = self.dice.below(3) + usize::from(base.serial == self.head().serial);
         let structs = self.edited(base, edits);
         let build = self.build("release", structs, Some(base), None);
-        let differences = compare(self.database.kind, &base.tables, &base.name, &build.tables);
-        let breaking =
-            differences.iter().find(|found| matches!(found.verdict, Verdict::Refused(_)));
+        let kind = self.database.kind;
+        let findings =
+            compare_with(kind, &base.tables, &base.name, &build.tables, BTreeSet::new()).findings;
+        // `doudou diff` assumes that there are rows.
+        let breaking = findings.iter().find(|found| {
+            found.is_refusal() && (found.check == "unsafe-change" || !self.rows.is_empty())
+        });
         // `doudou diff` knows neither the rows, nor other versions, nor attached objects.
         let is_predictable = self.is_settled() && !self.has_violating_rows(&build);
         let columns = self.database.columns();
@@ -130,6 +135,7 @@ impl Year {
                 {
                     self.promises.insert((build.serial, field.fact, Probe::Duplicate));
                 }
+                self.probe_constraints(&build);
                 self.live.push(build);
                 self.count("accepted edits", edits);
             }

@@ -1,7 +1,8 @@
 //! Statements whose effect depends on an attribute. Their rows are deleted at once.
 //!
 //! Once the table acts as a version's field says, it must do so as long as that version lives.
-//! Until then it may act as an earlier version says, but never as a later one.
+//! Until then it may act as an earlier version says, but never as a later one. The exception is a
+//! constraint: it holds as soon as a version declares it, and then rejects older versions' rows too.
 
 use std::collections::BTreeSet;
 
@@ -17,6 +18,7 @@ pub(super) enum Probe {
     Wide,
     Duplicate,
     BelowCheck,
+    Orphan,
     OtherCase,
     DeleteOwner,
     Generated,
@@ -33,12 +35,13 @@ enum Effect {
 }
 
 impl Probe {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Default,
         Self::Null,
         Self::Wide,
         Self::Duplicate,
         Self::BelowCheck,
+        Self::Orphan,
         Self::OtherCase,
         Self::DeleteOwner,
         Self::Generated,
@@ -60,6 +63,7 @@ impl Probe {
                 rejected_if(field.is_unique())
             }
             (Self::BelowCheck, Type::Number) => rejected_if(field.has_check),
+            (Self::Orphan, Type::Owner) => rejected_if(field.on_delete.is_some()),
             (Self::OtherCase, Type::Text) => {
                 if field.ignores_case && kind != Kind::Postgres {
                     Effect::Stored
@@ -105,10 +109,50 @@ impl Year {
         }
     }
 
+    /// Asserts that a version which has just started can't store a row that its structs forbid, and
+    /// notes that this stays so.
+    pub(super) fn probe_constraints(&mut self, build: &Build) {
+        let kind = self.database.kind;
+        for (field, probe) in self.probes(build) {
+            let is_constraint =
+                matches!(probe, Probe::Duplicate | Probe::BelowCheck | Probe::Orphan)
+                    && probe.effect(kind, field) == Some(Effect::Rejected);
+            if is_constraint && !self.may_wait(build, field, probe) {
+                self.promises.insert((build.serial, field.fact, probe));
+                self.run_probe(build, field, probe);
+                self.count("constraints that hold at once", 1);
+            }
+        }
+    }
+
+    /// Whether the constraint that `probe` violates may wait: its column is being filled or renamed,
+    /// or an earlier version has declared it and run without it.
+    fn may_wait(&self, build: &Build, field: &Field, probe: Probe) -> bool {
+        self.builds.iter().filter(|other| other.serial != build.serial).any(|other| {
+            let Some(form) = other.structs.field(field.fact) else {
+                // A default fills the column in this version's rows.
+                let has_default = field.default.is_some() && probe != Probe::BelowCheck;
+                let is_required = !field.is_optional && field.default.is_none();
+                return field.fill.is_some() || has_default || is_required;
+            };
+            let is_inherited = probe.effect(self.database.kind, form) == Some(Effect::Rejected)
+                && !self.is_promised(other, form, probe);
+            let is_filled = form.fill.is_some() || field.fill.is_some();
+            let has_other_default = form.default.is_some() && form.default != field.default;
+            let is_narrowed = probe == Probe::Orphan && form.is_wide && !field.is_wide;
+            is_inherited || is_filled || has_other_default || is_narrowed || form.name != field.name
+        })
+    }
+
     /// Whether some row violates a type or a constraint of a version.
     pub(super) fn has_violating_rows(&self, build: &Build) -> bool {
         let is_violated = |field: &Field| {
-            let mut values = self.rows.values().filter_map(|row| row.get(&field.fact)?.as_deref());
+            // A new column gives the stored rows its default.
+            let default = field.default.as_deref().filter(|_| field.fill.is_none());
+            let mut values = self
+                .rows
+                .values()
+                .filter_map(|row| row.get(&field.fact).map_or(default, Option::as_deref));
             let mut seen = BTreeSet::new();
             values.any(|value| {
                 !field.reads(Some(value))
@@ -122,12 +166,16 @@ impl Year {
 
     /// Runs a random probe as a version.
     pub(super) fn probe(&mut self, build: &Build) {
-        let kind = self.database.kind;
         let probes = self.probes(build);
         if probes.is_empty() {
             return;
         }
         let (field, probe) = self.dice.pick(&probes);
+        self.run_probe(build, field, probe);
+    }
+
+    fn run_probe(&mut self, build: &Build, field: &Field, probe: Probe) {
+        let kind = self.database.kind;
         let is_promised = self.is_promised(build, field, probe);
         if probe == Probe::Default && !is_promised {
             return;
@@ -145,6 +193,14 @@ impl Year {
         for form in self.forms(field.fact) {
             allowed.extend(match probe {
                 Probe::Duplicate if form.is_unique() => Some(Effect::Rejected),
+                Probe::BelowCheck if form.has_check => Some(Effect::Rejected),
+                Probe::Orphan if form.on_delete.is_some() => Some(Effect::Rejected),
+                // A foreign key rejects the deletion until it gets its action.
+                Probe::DeleteOwner
+                    if form.on_delete.is_some() && (field.on_delete.is_none() || !is_promised) =>
+                {
+                    Some(Effect::Rejected)
+                }
                 Probe::Default if form.is_unique() && repeats_default => Some(Effect::Rejected),
                 // The other column of a conversion may not hold the value.
                 Probe::Null | Probe::Wide if form.is_converted() => Some(Effect::Rejected),
@@ -180,7 +236,7 @@ impl Year {
         let value = match probe {
             Probe::Null => None,
             Probe::Wide => field.wide(id),
-            Probe::BelowCheck => Some("-1000000".to_owned()),
+            Probe::BelowCheck | Probe::Orphan => Some("-1000000".to_owned()),
             Probe::DeleteOwner => {
                 self.database.run(&format!("INSERT INTO owner (id) VALUES ({id})"));
                 Some(id.to_string())

@@ -1,13 +1,14 @@
 //! Chooses the collations of the tables and columns that state none.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::renames;
 use super::{Changing, Entry};
 use crate::matching::Rename;
 use crate::mysql::model::{Column, IndexKind, Schema, Server, Table, same_name};
 use crate::mysql::normalise::effective_collation;
-use crate::mysql::normalise::implied::{Defaults, PORTABLE};
+use crate::mysql::normalise::implied::{Defaults, PORTABLE, clash};
+use crate::plan::options::Revision;
 
 /// A column: the positions of its entry and of the column in the table.
 type Place = (usize, usize);
@@ -37,6 +38,8 @@ struct TableCollation {
     stated: Stated,
     /// The collation that the table gets, and that its columns inherit.
     chosen: String,
+    /// Whether the table is yet to be created.
+    is_new: bool,
 }
 
 /// For each column, the columns that need the same collation.
@@ -54,9 +57,15 @@ pub(super) fn choose(
     actual: &Schema,
     server: &Server,
     changing: Changing,
+    saved_revision: Option<Revision>,
 ) -> Vec<String> {
     let mut chooser = Chooser { defaults: Defaults::new(server), server, changing };
     chooser.count_uses(entries, actual);
+    if changing == Changing::Tables
+        && !saved_revision.is_some_and(Revision::ignores_shared_collation)
+    {
+        chooser.count_declared_uses(entries);
+    }
 
     // Each column is first considered alone. Open choices then follow the columns they are tied to.
     let mut texts = BTreeMap::new();
@@ -69,7 +78,7 @@ pub(super) fn choose(
     let ties = chooser.ties(entries, actual, &mut texts);
     spread(&mut texts, &ties);
 
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(unjoinable(entries, &texts));
     for ((at, position), Text { collation, is_chosen_now, .. }) in texts {
         let table = &mut entries[at].table;
         let column = &table.columns[position];
@@ -89,6 +98,33 @@ pub(super) fn choose(
         }
     }
     warnings
+}
+
+/// Returns a warning if the text of a new table, for which its struct states no collation, can't be
+/// compared with that of another declared table. A field that states its own doesn't count.
+fn unjoinable(entries: &[Entry<'_, '_>], texts: &BTreeMap<Place, Text>) -> Option<String> {
+    let mut by_collation = BTreeMap::<&str, BTreeSet<usize>>::new();
+    let mut chosen = BTreeSet::new();
+    for (&(at, position), text) in texts {
+        if entries[at].table.columns[position].collation.is_none() {
+            by_collation.entry(&text.collation).or_default().insert(at);
+            if text.is_chosen_now && entries[at].old.is_none() {
+                chosen.insert((at, text.collation.as_str()));
+            }
+        }
+    }
+
+    chosen.into_iter().find_map(|(at, own)| {
+        let clashing = by_collation.iter().filter(|(other, _)| clash(own, other));
+        let (other, tables) = clashing.max_by_key(|(_, tables)| tables.len())?;
+        let partner = tables.iter().find(|partner| **partner != at)?;
+        Some(format!(
+            "the tables share no collation: the new table `{}` gets {own}, so its text can't be \
+             compared with that of `{}`; to join them, write `#[dd(collation = \"{other}\")]` on its \
+             struct",
+            entries[at].table.name, entries[*partner].table.name
+        ))
+    })
 }
 
 fn is_in_unique_key(table: &Table, column: &Column) -> bool {
@@ -129,6 +165,15 @@ impl Chooser<'_> {
         }
     }
 
+    /// Counts the existing columns of the declared tables, whose collation new columns prefer most.
+    fn count_declared_uses(&mut self, entries: &[Entry<'_, '_>]) {
+        for table in entries.iter().filter_map(|entry| entry.old) {
+            for column in table.columns.iter().filter(|column| column.ty.has_charset()) {
+                self.defaults.count_declared_use(self.of_column(table, column));
+            }
+        }
+    }
+
     /// Classifies a declaration whose collation on the server would be `effective`.
     fn stated(charset: Option<&String>, collation: Option<&String>, effective: String) -> Stated {
         match (charset, collation) {
@@ -152,6 +197,16 @@ impl Chooser<'_> {
         is_utf8mb4 && (existing == PORTABLE || self.is_inherited(&self.defaults.utf8mb4, existing))
     }
 
+    /// Returns the collation for the text of a new table, which later syncs must keep.
+    fn for_new_table<'s>(&'s self, implied: &'s str, is_utf8mb4: bool) -> &'s str {
+        let shared = self.defaults.for_new_table(implied);
+        if !is_utf8mb4 || self.keeps(true, shared) {
+            shared
+        } else {
+            self.defaults.for_new(implied)
+        }
+    }
+
     /// Whether a collation may stem from other defaults than the present ones.
     fn is_inherited(&self, implied: &str, existing: &str) -> bool {
         self.changing == Changing::Tables && self.defaults.may_have_chosen(implied, existing)
@@ -171,7 +226,8 @@ impl Chooser<'_> {
             (Stated::Collation(collation), _) => collation.clone(),
             (Stated::Nothing, Some(existing)) if self.changing == Changing::Tables => existing,
             (_, Some(existing)) if self.keeps(is_utf8mb4, &existing) => existing,
-            _ => self.defaults.for_new(&implied).to_owned(),
+            (_, Some(_)) => self.defaults.for_new(&implied).to_owned(),
+            (_, None) => self.for_new_table(&implied, is_utf8mb4).to_owned(),
         };
 
         if chosen != implied {
@@ -180,7 +236,7 @@ impl Chooser<'_> {
             options.charset = chosen.split('_').next().map(str::to_owned);
             options.collation = Some(chosen.clone());
         }
-        TableCollation { stated, chosen }
+        TableCollation { stated, chosen, is_new: old.is_none() }
     }
 
     /// Returns the collations of a table's text columns, each with the column's position.
@@ -245,8 +301,12 @@ impl Chooser<'_> {
         }
 
         let implied = if inherits { inherited } else { &self.defaults.utf8mb4 };
-        let collation = self.defaults.for_new(implied).to_owned();
-        Text { collation, is_open: true, is_utf8mb4, is_chosen_now: is_new }
+        let chosen = if of_table.is_new {
+            self.for_new_table(implied, is_utf8mb4)
+        } else {
+            self.defaults.for_new(implied)
+        };
+        Text { collation: chosen.to_owned(), is_open: true, is_utf8mb4, is_chosen_now: is_new }
     }
 
     /// Maps each column to those that need the same collation: the other side of a foreign key, and

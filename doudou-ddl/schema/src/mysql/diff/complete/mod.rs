@@ -14,14 +14,16 @@ use std::collections::{BTreeSet, HashMap};
 use super::renames;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::normalise::keep_former_collations;
+use crate::plan::options::Revision;
 
 /// Declared tables with all choices made.
 #[derive(Debug)]
-pub struct Completed<'a> {
+pub(crate) struct Completed<'a> {
     /// The tables, in the order of their declaration.
-    pub tables: Vec<Cow<'a, Table>>,
-    /// Warnings about new keys that can't tell all characters apart.
-    pub warnings: Vec<String>,
+    pub(crate) tables: Vec<Cow<'a, Table>>,
+    /// Warnings about new tables that can't be joined, and new keys that can't tell all characters
+    /// apart.
+    pub(crate) warnings: Vec<String>,
 }
 
 /// A declared table, and its definition in the database if it exists.
@@ -32,19 +34,21 @@ struct Entry<'a, 'b> {
 
 /// The side that a comparison changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Changing {
+pub(crate) enum Changing {
     /// The tables. They keep a collation that they may have inherited from another database.
     Tables,
     /// The structs. They get each collation that this database wouldn't choose for them.
     Structs,
 }
 
-/// Completes the tables. Each choice that the database has already made is kept.
-pub fn complete<'a>(
+/// Completes the tables. Each choice that the database has already made is kept. A saved plan gets
+/// the choices of its revision.
+pub(crate) fn complete<'a>(
     declared: &'a Schema,
     actual: &Schema,
     server: &Server,
     changing: Changing,
+    saved_revision: Option<Revision>,
 ) -> Completed<'a> {
     let mut entries = pair_tables(declared, actual, server);
     if changing == Changing::Tables {
@@ -52,7 +56,7 @@ pub fn complete<'a>(
             keep_innodb(entry, server);
         }
     }
-    let warnings = collations::choose(&mut entries, actual, server, changing);
+    let warnings = collations::choose(&mut entries, actual, server, changing, saved_revision);
 
     // The indexes follow the foreign keys, because they are found by the keys' final names.
     entries.iter_mut().for_each(copied::adopt_names);

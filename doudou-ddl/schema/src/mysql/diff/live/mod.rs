@@ -69,7 +69,8 @@ pub async fn plan(
 
     // The first comparison needs no query, and usually finds nothing to do.
     let desired = &*keep_implicit(connection, desired, &inspected.schema);
-    let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
+    let completed =
+        complete(desired, &inspected.schema, &server, Changing::Tables, options.saved_revision);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
     let compare = |respelled: &[Table]| {
         diff_completed(&completed.tables, respelled, &inspected.schema, &server, options)
@@ -90,8 +91,9 @@ pub async fn plan(
         remembered.watch(&naming, &plan);
     }
 
-    let conflicts =
-        preflight::check(&plan, &declared, &inspected, &server, connection.session.policy);
+    let mut policy = connection.session.policy;
+    policy.deterministic_defaults &= !options.follows_additions;
+    let conflicts = preflight::check(&plan, &declared, &inspected, &server, policy);
     if !conflicts.is_empty() {
         return Err(Error::Conflicts(conflicts));
     }

@@ -294,7 +294,7 @@ impl Diff<'_> {
 
         // This query counts the values that the field couldn't read. Its first term only makes it
         // fail for a value that the cast rejects.
-        let field = self.options.field(&self.wanted_table(at).name.name, &new.name);
+        let field = self.options.field(self.key(&self.wanted_table(at).name), &new.name);
         let unreadable = conversion.unreadable(&column, field);
         let count_refused = format!(
             "SELECT 0 * count({}) + count(*) FILTER (WHERE {}) FROM {}",
@@ -330,7 +330,7 @@ impl Diff<'_> {
         let mut labels = self.compared.enums.get(new.ty.enumeration.as_ref()?)?.clone();
 
         // The rows are counted before their labels are renamed.
-        if let Some(field) = self.options.field(&self.wanted_table(at).name.name, &new.name)
+        if let Some(field) = self.options.field(self.key(&self.wanted_table(at).name), &new.name)
             && let Some(old_enum) = &old.ty.enumeration
             && let Some(stored_labels) = self.compared.catalog.enums.get(old_enum)
         {
@@ -452,7 +452,7 @@ impl Diff<'_> {
         }
 
         // A field that parses its text, such as a `Uuid`, can't read an empty one.
-        let field = self.options.field(&table.name.name, &column.name);
+        let field = self.options.field(self.key(&table.name), &column.name);
         if field.is_some_and(is_parsed_text) {
             return None;
         }

@@ -18,10 +18,11 @@ use crate::declared::{Table, TableName, Type};
 use crate::lexer::{self, Syntax};
 use crate::naming::{Naming, TableKey};
 use crate::plan::blocking::row_beyond;
+use crate::plan::options::Revision;
 use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk};
 use crate::release::records::history;
 use crate::release::{Forecast, Pass, Release, fingerprint};
-use stored::{REVISION, SavedChange, SavedNames, SavedStatement, difference};
+use stored::{SavedChange, SavedNames, SavedStatement, difference};
 pub use stored::{SavedPlan, Snapshot};
 
 /// The most rows for which a statement may cost more than the plan has estimated.
@@ -55,7 +56,7 @@ impl Release {
 
         // The two snapshots depend on which tables are affected, so they are added afterwards.
         let mut saved = SavedPlan {
-            revision: REVISION,
+            revision: Revision::CURRENT,
             statements: saved_statements(connection, pass).await,
             later: without_costs(forecast),
             changes,
@@ -78,7 +79,7 @@ impl Release {
         saved: &SavedPlan,
         allow: &[Allow],
     ) -> Result<Pass, Error> {
-        self.options.has_former_statements = saved.revision == 0;
+        self.options.saved_revision = Some(saved.revision);
         let was_wide = self.was_saved_wide(saved);
         let has_same_mapping = was_wide == self.has_wide_columns();
         Error::unless_saved(changed_structs(&self.tables_with(was_wide), saved))?;

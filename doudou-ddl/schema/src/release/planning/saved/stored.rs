@@ -7,17 +7,11 @@ use serde::{Deserialize, Serialize};
 use crate::Connection;
 use crate::declared::Table;
 use crate::naming::{Naming, TableKey};
+use crate::plan::options::Revision;
 use crate::plan::{Allow, Change, Edit, Object, Statement, TableLock, Work};
 use crate::release::planning::edit_text::edit_text;
 use crate::release::records::history::Event;
 use crate::release::{Forecast, Pass, fingerprint};
-
-/// The revision of the statements that are planned today. A plan without one has revision 0.
-///
-/// A saved plan is planned again before it runs, so each revision must keep its first statements:
-/// see [`Options::has_former_statements`](crate::plan::Options). Revision 0 forecast the changes
-/// after a table's rename under the old name, so only the tasks of its forecast are compared.
-pub(super) const REVISION: u32 = 1;
 
 /// The definitions of tables by their names, with a line for each column, index and constraint.
 pub type Snapshot = BTreeMap<String, Vec<String>>;
@@ -25,9 +19,8 @@ pub type Snapshot = BTreeMap<String, Vec<String>>;
 /// A reviewed plan, with the state that it was made for.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SavedPlan {
-    /// See [`REVISION`].
     #[serde(default)]
-    pub(super) revision: u32,
+    pub(super) revision: Revision,
     pub(super) statements: Vec<SavedStatement>,
     /// The forecast statements.
     pub(super) later: Vec<String>,
@@ -180,10 +173,10 @@ impl SavedChange {
 impl SavedPlan {
     /// Whether a forecast, whose first `tasks` statements are those of tasks, is the saved one.
     pub(super) fn has_forecast(&self, later: &[String], tasks: usize) -> bool {
-        if self.revision > 0 || later.is_empty() {
+        if !self.revision.has_first_renames() || later.is_empty() {
             return later == self.later;
         }
-        // Of revision 0, only the tasks can be compared: see `REVISION`.
+        // The later changes of such a plan may have the old name of a table.
         self.later.starts_with(&later[..tasks])
     }
 

@@ -90,6 +90,11 @@ impl Revision {
         self.0 < 2
     }
 
+    /// Whether a column loses its collation without a permission, unless the database has records.
+    pub(crate) fn drops_collations(self) -> bool {
+        self.0 < 2
+    }
+
     /// Whether the forecast ends at a new column whose default MySQL couldn't replicate.
     pub(crate) fn stops_at_random_defaults(self) -> bool {
         self.0 < 2

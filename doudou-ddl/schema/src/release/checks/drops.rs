@@ -1,14 +1,21 @@
 //! Finds the permitted drops that may take away more than the user means.
 
 use super::{Findings, Review};
+use crate::plan::options::Revision;
 use crate::plan::{Allow, Edit, Object};
 use crate::release::model::finding::Finding;
 use crate::release::model::likeness::Renames;
 use crate::release::model::removal::Removal;
 
 /// Finds the undeclared collations that end without a permission.
-pub(super) async fn collations(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
+pub(super) async fn collations(
+    Review { release, pass, changed_tables, .. }: Review<'_>,
+) -> Findings {
     let mut findings = Vec::new();
+    // The reviewer of such a plan has seen the loss as a warning.
+    if release.options.saved_revision.is_some_and(Revision::drops_collations) {
+        return Ok(findings);
+    }
     for changed_table in changed_tables {
         let (Some(actual), Some(planned)) = (&changed_table.actual, &changed_table.planned) else {
             continue;

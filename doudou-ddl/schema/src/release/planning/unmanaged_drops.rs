@@ -10,6 +10,7 @@ use super::successors::only_ends_renames;
 use crate::Connection;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
 use crate::declared::{ForeignKey, Table};
+use crate::plan::options::Revision;
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::release::model::expression::mentions;
 use crate::release::model::likeness::Renames;
@@ -61,6 +62,8 @@ pub(crate) async fn review(
         .collect();
 
     let has_records = survey.facts.records.has_versions || release.settings.begins_records;
+    let guards_collations =
+        has_records || !release.options.saved_revision.is_some_and(Revision::drops_collations);
     for changed_table in dropping {
         // The changes are copied, because the loop below edits one while it looks at the others.
         let all: Vec<_> = changed_table.changes(plan).cloned().collect();
@@ -68,7 +71,8 @@ pub(crate) async fn review(
         let actual = existing.get(&changed_table.key).copied().cloned().unwrap_or_default();
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
-        let origins = Origins { survey, actual, planned, all: &all, has_records };
+        let origins =
+            Origins { survey, actual, planned, all: &all, has_records, guards_collations };
         let keeps_all_rules = only_ends_renames(survey, actual, planned);
 
         for &at in &changed_table.statement_indexes {
@@ -131,6 +135,8 @@ struct Origins<'a> {
     all: &'a [Change],
     /// Whether the database has records, or gets them with this sync.
     has_records: bool,
+    /// Whether the loss of an undeclared collation needs a permission.
+    guards_collations: bool,
 }
 
 impl Origins<'_> {
@@ -259,7 +265,8 @@ impl Origins<'_> {
                 return Ok(names.map(|names| format!("the partitions {names}")));
             }
             Removal::Collation(name) => {
-                self.survey.facts.has_undeclared_collation(planned, actual, name)
+                self.guards_collations
+                    && self.survey.facts.has_undeclared_collation(planned, actual, name)
             }
             Removal::PrimaryKey => planned.primary_key.is_none(),
             // Any other column needs the permission for its values.

@@ -34,7 +34,7 @@ impl Release {
             let constraints = new_constraints(survey, table);
             if self.options.saved_revision.is_some_and(Revision::postpones_constraints) {
                 // In such a plan, the new constraints of a table wait together.
-                if constraints.iter().any(|constraint| self.may_wait(constraint)) {
+                if constraints.iter().any(|constraint| self.may_wait(survey, constraint)) {
                     let keys = constraints.iter().map(|constraint| constraint.key());
                     self.learned.obstacles.extend(keys.map(|key| (key, reason.clone())));
                 }
@@ -57,7 +57,7 @@ impl Release {
     ) -> Result<(), Error> {
         let constraints = new_constraints(&pass.survey, table);
         for constraint in &constraints {
-            if !self.may_wait(constraint) {
+            if !self.may_wait(&pass.survey, constraint) {
                 continue;
             }
             let mut trial = self.clone();
@@ -105,14 +105,20 @@ impl Release {
     /// Remembers a reason against each new constraint of `table` that the sync can do without.
     pub(crate) fn postpone_constraints(&mut self, survey: &Survey, table: &TableKey, reason: &str) {
         for constraint in new_constraints(survey, table) {
-            if self.may_wait(constraint) {
+            if self.may_wait(survey, constraint) {
                 self.learned.obstacles.insert(constraint.key(), reason.to_owned());
             }
         }
     }
 
-    fn may_wait(&self, constraint: &NewConstraint) -> bool {
-        constraint.may_wait || self.role == Role::Command && self.learned.has_changed
+    fn may_wait(&self, survey: &Survey, constraint: &NewConstraint) -> bool {
+        constraint.may_wait || self.is_committed(survey)
+    }
+
+    /// Whether a refusal can no longer keep this sync's version out: the command has begun to change
+    /// the tables, or the service restarts.
+    fn is_committed(&self, survey: &Survey) -> bool {
+        if self.role == Role::Command { self.learned.has_changed } else { survey.has_started }
     }
 
     /// Remembers why a change of a column or of the keys of `table` was refused. Does nothing if
@@ -125,16 +131,10 @@ impl Release {
         reason: String,
     ) {
         let column = changed_column(change);
-        let can_wait = if self.role == Role::Command {
-            // A refusal in the command's first pass stops it before it has changed anything.
-            self.learned.has_changed
-        } else {
-            // A service may go without a key only if it, or its previous version, has already run
-            // without it.
-            column.is_some() || survey.has_started || self.inherits_keys(survey, table)
-        };
-
-        if can_wait {
+        // A service may go without a key only if it, or its previous version, has already run
+        // without it.
+        let service_can_wait = column.is_some() || self.inherits_keys(survey, table);
+        if self.is_committed(survey) || self.role != Role::Command && service_can_wait {
             let key = ObstacleKey::new(table.clone(), column);
             self.learned.obstacles.entry(key).or_insert(reason);
         }

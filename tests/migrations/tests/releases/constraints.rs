@@ -113,6 +113,24 @@ async fn a_new_violation_stops_an_upgrade_that_inherits_another() {
 }
 
 #[tokio::test]
+async fn the_old_version_keeps_a_check_that_the_new_one_replaces() {
+    on_all(async |shop| {
+        let checked = |sql: &str| item(&format!("#[dd(check = {sql:?})] price: i32"));
+        shop.start("1.0", &checked("price >= 0")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (1, 10)").await;
+        refused(shop.start("2.0", &checked("price <= 9")).await, "find them with");
+
+        shop.run("UPDATE item SET price = 5").await;
+        remains(shop.start("2.0", &checked("price <= 9")).await, "nothing enforces it");
+        shop.fails("UPDATE item SET price = -1").await;
+        shop.expire("1.0").await;
+        shop.start("2.0", &checked("price <= 9")).await.unwrap();
+        shop.fails("UPDATE item SET price = 10").await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_cascade_waits_for_the_old_version_but_its_key_does_not() {
     on_all(async |shop| {
         launch(shop).await;

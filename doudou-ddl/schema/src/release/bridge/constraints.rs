@@ -15,7 +15,7 @@ use crate::plan::options::Revision;
 use crate::release::model::difference::{Verdict, cost, sentence};
 use crate::release::model::meaning::{Aspect, effect, of_rule};
 use crate::release::model::rule::Rule;
-use crate::release::model::rule_text::RuleText;
+use crate::release::model::rule_text::{RuleKind, RuleText};
 use crate::release::model::transition::Transition;
 use crate::release::model::usage::{Inserts, TableUse};
 use crate::release::model::version::Version;
@@ -217,7 +217,9 @@ impl<'a> TableDiff<'a> {
             }),
             _ if self.follows_waiting_plan() => false,
             Rule::Check(_) => declarations.all(|used| {
-                self.chooses_values(used, rule) || self.gets_declared_values(used, rule)
+                let can_satisfy =
+                    self.chooses_values(used, rule) || self.gets_declared_values(used, rule);
+                can_satisfy && !self.loses_check(used)
             }),
             Rule::Foreign(key) => {
                 declarations.all(|used| self.chooses_values(used, rule))
@@ -226,6 +228,13 @@ impl<'a> TableDiff<'a> {
             // The rows that violate one can't be counted beforehand.
             Rule::Exclusion(_) => false,
         }
+    }
+
+    /// Whether a version declares a check that this struct lacks. A planner would put a new check in
+    /// its place, and the version's writes that it has rejected so far would succeed.
+    fn loses_check(&self, used: &TableUse) -> bool {
+        let mut checks = used.rules.iter().filter(|text| text.kind == RuleKind::Check);
+        checks.any(|text| Rule::all(self.own).all(|rule| rule.text() != *text))
     }
 
     fn fields_of(&self, rule: Rule<'_>) -> impl Iterator<Item = &'a Column> {

@@ -133,7 +133,7 @@ pub(crate) struct Common {
     /// Print only requested output, warnings and errors.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Also print the source of the settings, the server version, and the triggers of a plan.
+    /// Also print the settings' source, the server version, and triggers.
     #[arg(short, long, global = true)]
     pub(crate) verbose: bool,
     /// Explain how the DAO is generated.

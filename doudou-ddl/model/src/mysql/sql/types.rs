@@ -362,7 +362,7 @@ mod tests {
             "double(3)",
             "varchar(20) character set latin1",
             "`int`",
-            "text(10)",
+            "text(-1)",
         ] {
             assert!(text.parse::<ColumnType>().is_err(), "{text}");
         }

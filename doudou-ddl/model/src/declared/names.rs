@@ -43,6 +43,10 @@ pub const EVENTS: &str = "doudou_events";
 /// The table of the subscriptions to topics, without the prefix.
 pub const SUBSCRIPTIONS: &str = "doudou_subscriptions";
 
+/// Starts the name of a replaced check that stays for a running version. Any plan that doesn't
+/// declare such a check drops it.
+pub const KEPT_CHECK: &str = "doudou_kept_";
+
 /// Our tables whose names take the prefix.
 const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCRIPTIONS];
 

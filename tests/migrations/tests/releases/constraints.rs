@@ -113,19 +113,50 @@ async fn a_new_violation_stops_an_upgrade_that_inherits_another() {
 }
 
 #[tokio::test]
-async fn the_old_version_keeps_a_check_that_the_new_one_replaces() {
-    on_all(async |shop| {
-        let checked = |sql: &str| item(&format!("#[dd(check = {sql:?})] price: i32"));
-        shop.start("1.0", &checked("price >= 0")).await.unwrap();
-        shop.run("INSERT INTO item VALUES (1, 10)").await;
-        refused(shop.start("2.0", &checked("price <= 9")).await, "find them with");
+async fn a_replaced_check_holds_beside_its_successor_while_the_old_version_runs() {
+    let on_field = |sql: &str| item(&format!("#[dd(check = {sql:?})] price: i32"));
+    let on_struct = |sql: &str| format!("#[dd(check = {sql:?})]") + &item("price: i32");
+    let named =
+        |sql: &str| format!(r#"#[dd(check(name = "sane", sql = {sql:?}))]"#) + &item("price: i32");
+    for checked in [on_field, on_struct, named] {
+        on_all(async |shop| {
+            let [old, new] = ["price >= 0", "price <= 9"].map(checked);
+            shop.start("1.0", &old).await.unwrap();
+            shop.run("INSERT INTO item VALUES (1, 10)").await;
+            refused(shop.start("2.0", &new).await, "find them with");
 
-        shop.run("UPDATE item SET price = 5").await;
-        remains(shop.start("2.0", &checked("price <= 9")).await, "nothing enforces it");
-        shop.fails("UPDATE item SET price = -1").await;
+            shop.run("UPDATE item SET price = 5").await;
+            for (version, structs) in [("2.0", &new), ("2.0", &new), ("1.0", &old), ("", &new)] {
+                match version {
+                    "" => shop.command(structs).await.unwrap(),
+                    _ => shop.start(version, structs).await.unwrap(),
+                };
+                shop.fails("UPDATE item SET price = -1").await;
+                shop.fails("UPDATE item SET price = 10").await;
+            }
+
+            shop.expire("1.0").await;
+            assert_eq!(shop.start("2.0", &new).await.unwrap(), "");
+            shop.run("UPDATE item SET price = -1").await;
+            shop.fails("UPDATE item SET price = 10").await;
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn the_query_for_violating_rows_runs_before_the_renames() {
+    on_all(async |shop| {
+        shop.start("1.0", &item("note: i32, price: i32")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (7, 1, -5)").await;
         shop.expire("1.0").await;
-        shop.start("2.0", &checked("price <= 9")).await.unwrap();
-        shop.fails("UPDATE item SET price = 10").await;
+        let fields = r#"note: i32, #[dd(rename_from = "price", check = "cents >= 0")] cents: i32"#;
+        let new = r#"#[dd(name = "article", rename_from = "item")]"#.to_owned() + &item(fields);
+        let mut command = shop.release("", "plan", &new);
+        let pass = command.plan(&mut shop.connection().await, &[]).await.unwrap();
+        let query = pass.plan.changes().find_map(|change| change.violations_query()).unwrap();
+        let sql = format!("SELECT id FROM ({query}) AS found");
+        assert_eq!(shop.db.query::<i64>(&sql, ()).await.unwrap(), [7], "{sql}");
     })
     .await;
 }
@@ -191,11 +222,10 @@ async fn a_constraint_that_would_wait_is_refused_if_stored_rows_violate_it() {
         let old = "#[dd(default = 0)] grade: i32";
         shop.start("1.0", &item(old)).await.unwrap();
         shop.run("INSERT INTO item (id) VALUES (1), (2)").await;
-        let mut edits = vec![r#"#[dd(default = 1, check = "grade > 0")] grade: i32"#.to_owned()];
-        // SQLite's planner counts no values of a column that doesn't exist yet.
-        if shop.kind != Kind::Sqlite {
-            edits.push(format!("{old}, #[dd(default = 0, unique)] code: i32"));
-        }
+        let edits = [
+            r#"#[dd(default = 1, check = "grade > 0")] grade: i32"#.to_owned(),
+            format!("{old}, #[dd(default = 0, unique)] code: i32"),
+        ];
         for new in &edits {
             refused(shop.start("2.0", &item(new)).await, "find them with");
             refused(shop.command(&item(new)).await, "find them with");

@@ -4,6 +4,7 @@
 //! or when a declared one replaces it.
 
 use super::pair::{Pair, own_check};
+use crate::declared::names::KEPT_CHECK;
 use crate::mysql::model::{Check, ForeignKey, Table, same_name};
 use crate::mysql::sql::identifier;
 use crate::plan::Kept;
@@ -27,7 +28,9 @@ fn check_stays(pair: &Pair<'_>, old: &Check) -> bool {
     let is_redefined = old.column.as_ref().is_some_and(|name| {
         own_check(desired, name).is_some() || old.expression.starts_with("json_valid(")
     });
+    let is_temporary = old.name.as_ref().is_some_and(|name| name.starts_with(KEPT_CHECK));
     !is_redefined
+        && !is_temporary
         && checked_columns(old, actual).iter().all(|name| desired.column(name).is_some())
         && !desired.checks.iter().any(|new| replaces_check(new, old, actual))
 }

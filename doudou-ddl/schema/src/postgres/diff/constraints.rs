@@ -4,6 +4,7 @@
 
 use super::step::{Slot, Step};
 use super::{Diff, State, pair_keys, unpaired_keys};
+use crate::declared::names::KEPT_CHECK;
 use crate::plan::options::KeyKind;
 use crate::plan::{Change, Edit, Kept, Object, TableLock, Work};
 use crate::postgres::expression::mentions;
@@ -150,6 +151,7 @@ impl Diff<'_> {
 
         // doudou adds temporary checks, and those that keep a column in the range of its field.
         let is_generated = name.starts_with(LEFTOVER)
+            || name.starts_with(KEPT_CHECK)
             || old
                 .columns
                 .iter()

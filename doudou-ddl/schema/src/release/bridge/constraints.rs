@@ -34,6 +34,10 @@ impl NewConstraint {
     pub(crate) fn key(&self) -> ObstacleKey {
         ObstacleKey::Constraint(self.table.clone(), self.text.clone())
     }
+
+    pub(super) fn is_check(&self) -> bool {
+        self.text.kind == RuleKind::Check
+    }
 }
 
 impl<'a> TableDiff<'a> {
@@ -129,7 +133,7 @@ impl<'a> TableDiff<'a> {
     }
 
     /// Whether this sync applies a saved plan in which constraints wait for the running versions.
-    fn follows_waiting_plan(&self) -> bool {
+    pub(super) fn follows_waiting_plan(&self) -> bool {
         self.situation.saved_revision.is_some_and(Revision::postpones_constraints)
     }
 
@@ -217,9 +221,7 @@ impl<'a> TableDiff<'a> {
             }),
             _ if self.follows_waiting_plan() => false,
             Rule::Check(_) => declarations.all(|used| {
-                let can_satisfy =
-                    self.chooses_values(used, rule) || self.gets_declared_values(used, rule);
-                can_satisfy && !self.loses_check(used)
+                self.chooses_values(used, rule) || self.gets_declared_values(used, rule)
             }),
             Rule::Foreign(key) => {
                 declarations.all(|used| self.chooses_values(used, rule))
@@ -228,13 +230,6 @@ impl<'a> TableDiff<'a> {
             // The rows that violate one can't be counted beforehand.
             Rule::Exclusion(_) => false,
         }
-    }
-
-    /// Whether a version declares a check that this struct lacks. A planner would put a new check in
-    /// its place, and the version's writes that it has rejected so far would succeed.
-    fn loses_check(&self, used: &TableUse) -> bool {
-        let mut checks = used.rules.iter().filter(|text| text.kind == RuleKind::Check);
-        checks.any(|text| Rule::all(self.own).all(|rule| rule.text() != *text))
     }
 
     fn fields_of(&self, rule: Rule<'_>) -> impl Iterator<Item = &'a Column> {

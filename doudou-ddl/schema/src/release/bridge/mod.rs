@@ -60,6 +60,7 @@ mod order;
 mod others;
 mod renames;
 mod repairs;
+mod replaced_checks;
 mod rules;
 mod settled;
 mod state;

@@ -65,6 +65,7 @@ impl<'a> TableDiff<'a> {
         }
 
         self.spare_index_names();
+        self.keep_replaced_checks();
         self.postpone_drops(&existing, &declared);
     }
 

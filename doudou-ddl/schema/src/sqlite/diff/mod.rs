@@ -68,6 +68,12 @@ pub(super) fn diff(
         }
         plan.kept.extend(warnings(table));
     }
+    // A person runs the query for the violating rows after the renames have been rolled back.
+    let changes = plan.statements.iter_mut().flat_map(|statement| &mut statement.changes);
+    for finder in changes.filter_map(|change| change.at_stake.as_mut()?.finder.as_mut()) {
+        *finder = paired.before_renames(finder, catalog);
+    }
+
     // A renamed table gives up its index names before a new table takes them.
     plan.statements.append(&mut created);
 

@@ -80,6 +80,39 @@ fn unnamed<'a>(column: &StoredColumn<'a>) -> Vec<&'a str> {
     column.own.iter().copied().filter(|token| Some(token) != column.own.first()).collect()
 }
 
+impl Paired {
+    /// Makes a query that uses the new names run before the renames. `catalog` has the new names.
+    pub(super) fn before_renames(&self, query: &str, catalog: &Catalog) -> String {
+        let mut stand_ins = Vec::new();
+        for table in catalog.values().filter(|table| query.contains(&identifier(&table.name))) {
+            let mut stored = &table.name;
+            let mut columns: Vec<_> = table.columns.iter().map(|(name, _)| (name, name)).collect();
+            for step in self.steps.iter().rev() {
+                match step {
+                    Step::Table(Rename { from, to }) if to == stored => stored = from,
+                    Step::Column(owner, Rename { from, to }) if *owner == table.name => {
+                        let renamed = columns.iter_mut().filter(|(old, _)| *old == to);
+                        renamed.for_each(|(old, _)| *old = from);
+                    }
+                    Step::Table(_) | Step::Column(..) => {}
+                }
+            }
+
+            if *stored != table.name || columns.iter().any(|(old, new)| old != new) {
+                let columns = columns.iter().map(|(old, new)| [old, new].map(|name| identifier(name)));
+                let columns = columns.map(|names| names.join(" AS ")).collect::<Vec<_>>().join(", ");
+                let [old, new] = [stored, &table.name].map(|name| identifier(name));
+                stand_ins.push(format!("{new} AS (SELECT {columns} FROM main.{old})"));
+            }
+        }
+        if stand_ins.is_empty() {
+            query.to_owned()
+        } else {
+            format!("WITH {} {query}", stand_ins.join(", "))
+        }
+    }
+}
+
 impl Step {
     /// Returns the statement, unless it would break an object of `catalog`, which shows the earlier
     /// steps.

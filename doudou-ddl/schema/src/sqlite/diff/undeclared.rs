@@ -4,6 +4,7 @@ use super::changes::{change, guard, removal};
 use super::impact::{Converted, on_expression};
 use super::write::indexes;
 use crate::Program;
+use crate::declared::names::KEPT_CHECK;
 use crate::mysql::model::{IndexKind, Table};
 use crate::plan::options::KeyKind;
 use crate::plan::{AtStake, Change, Edit, Kept, Object, Options, Risk};
@@ -92,8 +93,10 @@ impl Comparison<'_> {
         let uses = |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
         let is_replaced = rule.kind == Kind::ForeignKey
             && self.options.replaces(&NAMING.parse(&self.table.name), KeyKind::Foreign, uses);
+        let is_temporary = rule.name.as_ref().is_some_and(|name| name.starts_with(KEPT_CHECK));
         self.options.keep_undeclared
             && !is_replaced
+            && !is_temporary
             && rule.kind != Kind::PrimaryKey
             && self.dropped(&rule.columns).is_none()
     }

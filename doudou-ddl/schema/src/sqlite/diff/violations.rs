@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use super::changes::guard;
 use super::undeclared::{Comparison, title};
 use crate::mysql::model::{ColumnType, ForeignKey, Index, IndexKey, Table};
+use crate::plan::options::Revision;
 use crate::plan::{AtStake, Change, Object};
 use crate::sqlite::inspect::Catalog;
 use crate::sqlite::inspect::definition::{Definition, Kind, Rule};
@@ -41,7 +42,11 @@ impl<'a> Outlook<'a> {
             let name = identifier(&column.key);
             let collation = result.rule(&column.key, Kind::Collation);
             let collation = collation.map_or("COLLATE BINARY", |rule| &rule.sql);
-            let value = format!("CAST({} AS {}) {collation}", copied.get(&name)?, column.type_name);
+            let value = match copied.get(&name) {
+                Some(value) => value,
+                None => constant_default(comparison, result, &column.key)?,
+            };
+            let value = format!("CAST({value} AS {}) {collation}", column.type_name);
             Some((name, value))
         });
         Self { comparison, values: values.collect() }
@@ -210,6 +215,19 @@ impl<'a> Outlook<'a> {
         let cause = format!("rows that refer to no row of `{}`", key.table);
         Some(AtStake::new(query, cause).found_by(finder))
     }
+}
+
+/// Returns the value that the stored rows get in a new column, if that is a constant.
+fn constant_default<'a>(
+    comparison: &Comparison<'_>,
+    result: &'a Definition<'_>,
+    column: &str,
+) -> Option<&'a str> {
+    if comparison.options.saved_revision.is_some_and(Revision::postpones_constraints) {
+        return None;
+    }
+    let default = result.rule(column, Kind::Default).filter(|rule| !rule.body.contains(&"("))?;
+    default.sql.get("DEFAULT".len()..)
 }
 
 /// Whether the sync may change how the values in a column of a declared table compare. `recorded`

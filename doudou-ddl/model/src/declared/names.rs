@@ -50,6 +50,13 @@ pub const KEPT_CHECK: &str = "doudou_kept_";
 /// Our tables whose names take the prefix.
 const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCRIPTIONS];
 
+/// Whether a server has made up the name of a check, by numbering those of its table.
+#[must_use]
+pub fn is_numbered_check(name: &str) -> bool {
+    let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    stem == "CONSTRAINT_" || stem.ends_with("_chk_")
+}
+
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]
 pub fn is_ours(table: &str) -> bool {

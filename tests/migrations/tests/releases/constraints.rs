@@ -117,7 +117,7 @@ async fn a_replaced_check_holds_beside_its_successor_while_the_old_version_runs(
     let on_field = |sql: &str| item(&format!("#[dd(check = {sql:?})] price: i32"));
     let on_struct = |sql: &str| format!("#[dd(check = {sql:?})]") + &item("price: i32");
     let named =
-        |sql: &str| format!(r#"#[dd(check(name = "sane", sql = {sql:?}))]"#) + &item("price: i32");
+        |sql: &str| format!(r#"#[dd(check(name = "sane", expr = {sql:?}))]"#) + &item("price: i32");
     for checked in [on_field, on_struct, named] {
         on_all(async |shop| {
             let [old, new] = ["price >= 0", "price <= 9"].map(checked);
@@ -152,8 +152,8 @@ async fn the_query_for_violating_rows_runs_before_the_renames() {
         shop.expire("1.0").await;
         let fields = r#"note: i32, #[dd(rename_from = "price", check = "cents >= 0")] cents: i32"#;
         let new = r#"#[dd(name = "article", rename_from = "item")]"#.to_owned() + &item(fields);
-        let mut command = shop.release("", "plan", &new);
-        let pass = command.plan(&mut shop.connection().await, &[]).await.unwrap();
+        let mut release = shop.release("shop", "2.0", &new);
+        let pass = release.plan(&mut shop.connection().await, &[]).await.unwrap();
         let query = pass.plan.changes().find_map(|change| change.violations_query()).unwrap();
         let sql = format!("SELECT id FROM ({query}) AS found");
         assert_eq!(shop.db.query::<i64>(&sql, ()).await.unwrap(), [7], "{sql}");

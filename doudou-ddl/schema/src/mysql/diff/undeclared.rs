@@ -4,7 +4,7 @@
 //! or when a declared one replaces it.
 
 use super::pair::{Pair, own_check};
-use crate::declared::names::KEPT_CHECK;
+use crate::declared::names::{KEPT_CHECK, is_numbered_check};
 use crate::mysql::model::{Check, ForeignKey, Table, same_name};
 use crate::mysql::sql::identifier;
 use crate::plan::Kept;
@@ -45,8 +45,7 @@ fn replaces_check(new: &Check, old: &Check, actual: &Table) -> bool {
 
     // A name that the server has generated identifies nothing. So the successor of such a check is
     // one on the same columns that doesn't exist yet.
-    let stem = old_name.trim_end_matches(|c: char| c.is_ascii_digit());
-    let is_unnamed = matches!(stem, "" | "CONSTRAINT_") || stem.ends_with("_chk_");
+    let is_unnamed = old.name.as_deref().is_none_or(is_numbered_check);
     is_unnamed
         && checked_columns(new, actual) == checked_columns(old, actual)
         && actual.checks.iter().all(|check| check.expression != new.expression)

@@ -6,7 +6,7 @@
 use super::constraints::NewConstraint;
 use super::state::TableDiff;
 use crate::declared::Check;
-use crate::declared::names::{KEPT_CHECK, same_name};
+use crate::declared::names::{KEPT_CHECK, is_numbered_check, same_name};
 use crate::release::model::rule::Rule;
 use crate::release::model::rule_text::{RuleKind, RuleText};
 use crate::release::model::version::fingerprint;
@@ -49,8 +49,9 @@ impl<'a> TableDiff<'a> {
     /// server has reformatted its SQL, so only its columns show that.
     fn may_be_replaced(&self, old: &Check, lost: &[&RuleText]) -> bool {
         let mut declared_names = self.own.checks.iter().filter_map(|new| new.name.as_ref());
-        let has_own_name =
-            old.name.as_ref().is_some_and(|name| declared_names.all(|new| !same_name(new, name)));
+        let has_own_name = old.name.as_ref().is_some_and(|name| {
+            !is_numbered_check(name) && declared_names.all(|new| !same_name(new, name))
+        });
         let is_lost = lost.iter().any(|text| {
             let columns = self.columns_using(|name| Rule::Check(old).uses(name));
             columns.eq(self.columns_using(|name| text.uses(name)))

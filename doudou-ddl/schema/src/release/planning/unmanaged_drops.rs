@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use super::successors::only_ends_renames;
 use crate::Connection;
-use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
+use crate::declared::names::{foreign_key_name, hashed, is_numbered_check, qualified, same_name};
 use crate::declared::{ForeignKey, Table};
 use crate::plan::options::Revision;
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
@@ -434,8 +434,7 @@ fn is_default_name(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
     // compare only the first 20 characters.
     let is_conventional = name.starts_with(&format!("{table:.20}"))
         && ["_idx", "_key", "_fkey", "_check", "_range"].iter().any(|end| stem.ends_with(end));
-    let is_of_check = stem == "CONSTRAINT_"
-        || stem.ends_with("_chk_")
+    let is_of_check = is_numbered_check(name)
         || stem == format!("{table}_check")
         || actual.columns.iter().any(|column| stem == format!("{table}_{}_check", column.name));
 

@@ -99,8 +99,10 @@ impl Paired {
             }
 
             if *stored != table.name || columns.iter().any(|(old, new)| old != new) {
-                let columns = columns.iter().map(|(old, new)| [old, new].map(|name| identifier(name)));
-                let columns = columns.map(|names| names.join(" AS ")).collect::<Vec<_>>().join(", ");
+                let columns =
+                    columns.iter().map(|(old, new)| [old, new].map(|name| identifier(name)));
+                let columns =
+                    columns.map(|names| names.join(" AS ")).collect::<Vec<_>>().join(", ");
                 let [old, new] = [stored, &table.name].map(|name| identifier(name));
                 stand_ins.push(format!("{new} AS (SELECT {columns} FROM main.{old})"));
             }

@@ -38,7 +38,7 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     code.push("}");
 }
 
-/// Lists the types in requests and responses whose decoding needs the work limit.
+/// Lists the types whose decoding needs the work limit, or a shape in the client.
 fn costly_types(service: &Service) -> Vec<&Type> {
     let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
     let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
@@ -52,8 +52,10 @@ fn costly_types(service: &Service) -> Vec<&Type> {
         .chain(replies.flat_map(Reply::fields))
         .map(|field| &field.ty);
 
-    let roots = params.chain(outputs).chain(members).map(|root| &root.ty);
-    roots.filter(|ty| shapes::of(service, ty).is_some()).collect()
+    let requests = params.filter(|root| shapes::of(service, &root.ty).is_some());
+    let responses = outputs.chain(members);
+    let responses = responses.filter(|root| shapes::of_response(service, &root.ty).is_some());
+    requests.chain(responses).map(|root| &root.ty).collect()
 }
 
 /// Lists the types whose shapes a server needs to convert, check or examine its requests.

@@ -2,7 +2,7 @@
 //! its check of requests (`doudou_rt::codec::Shape`). `json_shapes` writes their statics.
 
 use super::code::{Code, lines};
-use crate::model::buffering::needs_check;
+use crate::model::buffering::{may_buffer_decimal, needs_check};
 use crate::model::{
     Data, Enum, ExternType, Field, Integer, Method, Param, Service, Type, TypeKind, TypeRef,
 };
@@ -12,6 +12,15 @@ pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
     let mut costly = false;
     ty.each_named(&mut |id| costly |= service.costly_types[id.0]);
     if costly { Some(reference(service, ty)) } else { None }
+}
+
+/// Like [`of`], for a response. Its shape also keeps the digits of the decimals that serde buffers.
+pub(super) fn of_response(service: &Service, ty: &Type) -> Option<String> {
+    if may_buffer_decimal(ty, &service.types, &service.checked_types) {
+        Some(reference(service, ty))
+    } else {
+        of(service, ty)
+    }
 }
 
 /// Returns an expression for the shape of a type, if requests are checked against it.
@@ -121,9 +130,10 @@ pub(super) fn read_member(service: &Service, field: &Field) -> String {
     }
 }
 
-/// Adds the work limit to a client's call if the result of the method needs it.
+/// Adds the shape of its result to a client's call, if that needs one.
 pub(super) fn push_call_limit(service: &Service, method: &Method, code: &mut Code) {
-    if let Some(shape) = method.output.as_ref().and_then(|output| of(service, &output.ty)) {
+    if let Some(shape) = method.output.as_ref().and_then(|output| of_response(service, &output.ty))
+    {
         lines!(code, ".limit_work({shape})");
     }
 }

@@ -1,6 +1,8 @@
 //! Finds the types that serde may decode in more than linear time or memory, or not as their
 //! schema says.
 
+use std::collections::HashSet;
+
 use super::{Field, Tagging, Type, TypeDef, TypeKind};
 
 /// Number of nested untagged enums and flattened fields at which a type needs the work limit.
@@ -87,6 +89,34 @@ pub(crate) fn needs_check(ty: &Type, checked: &[bool]) -> bool {
         }
         Type::Named(id) => checked[id.0],
         ty => ty.is_built_in("Duration"),
+    }
+}
+
+/// Whether a type holds one of the `checked` types, and that holds a decimal.
+pub(crate) fn may_buffer_decimal(ty: &Type, types: &[TypeDef], checked: &[bool]) -> bool {
+    let mut pending = Vec::new();
+    ty.each_named(&mut |id| pending.push(id.0));
+    pending.retain(|number| checked[*number]);
+
+    let mut seen = HashSet::new();
+    while let Some(number) = pending.pop() {
+        if seen.insert(number) {
+            for part in types[number].kind.parts() {
+                if has_decimal(&part.ty) {
+                    return true;
+                }
+                part.ty.each_named(&mut |id| pending.push(id.0));
+            }
+        }
+    }
+    false
+}
+
+/// Whether a type is a decimal, or a container of them.
+fn has_decimal(ty: &Type) -> bool {
+    match ty {
+        Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) => has_decimal(inner),
+        ty => ty.is_built_in("Decimal") || ty.is_built_in("BigDecimal"),
     }
 }
 

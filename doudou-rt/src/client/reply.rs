@@ -194,7 +194,7 @@ impl Answer {
         let mut json = if is_absent { b"null".as_slice() } else { self.bytes() };
         // The loop runs a second time only to decode `[]` or `{}` in place of `null`.
         loop {
-            let error = match shape::decode(json, self.shape) {
+            let error = match crate::codec::read_response(json, self.shape) {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
@@ -315,7 +315,9 @@ impl Answer {
             return Err(self.decode_error(error));
         }
         let (body, resumption) = self.content.into_stream();
-        Ok(EventStream::received(body, self.shape, resumption))
+        let shape = self.shape;
+        let decode = move |json: &[u8]| crate::codec::read_response(json, shape);
+        Ok(EventStream::received(body, decode, resumption))
     }
 
     #[cold]

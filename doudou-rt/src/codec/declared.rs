@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::reply::with_status;
 use super::{Rejection, Shape, text};
-use crate::body::{media_type, shape};
+use crate::body::media_type;
 use crate::error::{Message, PROBLEM_JSON};
 use crate::{Body, Problem, Response};
 
@@ -124,6 +124,6 @@ impl Problem {
 
     /// Decodes the body as JSON, under the work limit.
     pub fn json_limited<T: DeserializeOwned>(&self, shape: &Shape) -> Option<T> {
-        shape::decode(self.body()?, Some(shape)).ok()
+        super::read_response(self.body()?, Some(shape)).ok()
     }
 }

@@ -103,7 +103,7 @@ pub use rejection::failed;
 #[doc(hidden)]
 pub use reply::{Answer, empty, reply};
 #[cfg(any(feature = "grpc", feature = "mcp"))]
-pub(crate) use strict::exact_integer;
+pub(crate) use strict::{exact_integer, read_response};
 #[doc(hidden)]
 pub use untagged::Untagged;
 #[doc(hidden)]

@@ -51,7 +51,7 @@ fn push_value(service: &Service, output: &TypeRef, response: Response<'_>, code:
     if let Some(body) = &reply.body {
         // The call has the shape of a struct's body, but not those of several variants.
         let limit = if response.variant.is_some()
-            && let Some(shape) = shapes::of(service, &body.ty.ty)
+            && let Some(shape) = shapes::of_response(service, &body.ty.ty)
         {
             format!(".limit_work({shape})")
         } else {
@@ -159,7 +159,7 @@ pub(in crate::emit) fn push_error_fields(service: &Service, reply: &Reply, code:
 
 /// Returns the call that decodes the JSON body of `problem`.
 pub(in crate::emit) fn error_json(service: &Service, ty: &Type) -> String {
-    match shapes::of(service, ty) {
+    match shapes::of_response(service, ty) {
         Some(shape) => format!("problem.json_limited({shape})"),
         None => "problem.json()".to_owned(),
     }

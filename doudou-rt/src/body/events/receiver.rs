@@ -4,7 +4,6 @@ use doudou_text::backoff;
 
 use super::parser::{Event, Parser};
 use super::{EventStream, Item, StreamError, TopicEntry};
-use crate::body::shape::{Shape, decode};
 use crate::service::BoxFuture;
 use crate::{Body, BoxError, Problem};
 use futures_util::stream;
@@ -165,10 +164,10 @@ impl Receiver {
 }
 
 impl<T: DeserializeOwned> EventStream<T> {
-    /// Creates a stream from a response body. With a `shape`, each event has a work limit.
+    /// Creates a stream from a response body. `decode` reads the JSON of an event.
     pub(crate) fn received(
         body: Body,
-        shape: Option<&'static Shape>,
+        decode: impl Fn(&[u8]) -> serde_json::Result<T> + Copy + Send + 'static,
         resumption: Option<Resumption>,
     ) -> Self {
         let receiver = Receiver {
@@ -180,7 +179,7 @@ impl<T: DeserializeOwned> EventStream<T> {
         };
         Self::of_items(stream::unfold(receiver, move |mut receiver| async move {
             let item = match receiver.next().await {
-                Ok(Some(event)) => decode_event(event, shape),
+                Ok(Some(event)) => decode_event(event, decode),
                 Ok(None) => return None,
                 Err(error) => Err(error),
             };
@@ -189,13 +188,13 @@ impl<T: DeserializeOwned> EventStream<T> {
     }
 }
 
-fn decode_event<T: DeserializeOwned>(
+fn decode_event<T>(
     event: Event,
-    shape: Option<&Shape>,
+    decode: impl Fn(&[u8]) -> serde_json::Result<T>,
 ) -> Result<Item<T>, StreamError> {
     let Event { data, id, origin, .. } = event;
     let value = match data {
-        Some(data) => Some(decode(data.as_bytes(), shape)?),
+        Some(data) => Some(decode(data.as_bytes())?),
         None => None,
     };
     let source = id.map(|id| Box::new(TopicEntry { id, origin, json: None }));

@@ -13,7 +13,7 @@ async fn read<T: DeserializeOwned>(text: &[u8], size: usize) -> Vec<Result<T, St
         .map(|piece| Ok::<_, BoxError>(Frame::data(Bytes::copy_from_slice(piece))))
         .collect();
     let body = Body::stream(StreamBody::new(stream::iter(frames)));
-    EventStream::received(body, None, None).collect().await
+    EventStream::received(body, |json| serde_json::from_slice(json), None).collect().await
 }
 
 async fn sent<T: serde::Serialize + 'static>(events: EventStream<T>) -> Bytes {

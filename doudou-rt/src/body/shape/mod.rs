@@ -134,14 +134,3 @@ pub fn member_limited<T: DeserializeOwned>(
     shape.check(value.to_string().as_bytes()).ok()?;
     T::deserialize(value).ok()
 }
-
-/// Decodes JSON that a client received. With a `shape`, the work limit applies.
-pub(crate) fn decode<T: DeserializeOwned>(
-    json: &[u8],
-    shape: Option<&Shape>,
-) -> serde_json::Result<T> {
-    if let Some(shape) = shape {
-        shape.check(json)?;
-    }
-    serde_json::from_slice(without_bom(json))
-}

@@ -281,8 +281,8 @@ impl Request {
 
     /// Sets a JSON body, replacing any previous body.
     pub fn json<T: Serialize + ?Sized>(mut self, value: &T) -> Self {
-        match serde_json::to_string(value) {
-            Ok(text) => self.inner.body = Some(Payload::Bytes(JSON, text.into())),
+        match crate::codec::json::to_request(value) {
+            Ok(json) => self.inner.body = Some(Payload::Bytes(JSON, json.into())),
             Err(error) => self.refuse(&format_args!("body: {error}")),
         }
         self

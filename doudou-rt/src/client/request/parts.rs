@@ -73,7 +73,7 @@ impl Request {
     /// Adds a value as JSON to the form.
     pub fn part_json<T: Serialize + ?Sized>(self, name: &str, value: &T) -> Self {
         let mut request = self.with_parts();
-        match serde_json::to_vec(value) {
+        match crate::codec::json::to_request(value) {
             Ok(json) => request.push_part(name, None, Some(JSON), Stretch::Memory(json.into())),
             Err(error) => request.refuse(&format_args!("{} `{name}`: {error}", Place::Part)),
         }
@@ -123,7 +123,7 @@ impl Request {
     pub fn part_struct<T: Serialize + ?Sized>(self, value: &T) -> Self {
         let mut request = self.with_parts();
         // `to_value` would add digits to an `f32`.
-        let json = serde_json::to_vec(value);
+        let json = crate::codec::json::to_request(value);
         match json.and_then(|json| serde_json::from_slice::<Map<String, Value>>(&json)) {
             Ok(members) => {
                 for (name, member) in &members {

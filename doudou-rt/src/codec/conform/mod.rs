@@ -16,12 +16,12 @@ pub(crate) mod times;
 mod tokens;
 mod walk;
 
-use super::{Decoder, Shape, strict, warnings};
+use super::{Decoder, Shape, pointer, strict, warnings};
 use crate::body::shape::without_bom;
 use fault::Mismatch;
 pub(super) use scalars::is_number;
 pub use scalars::lenient_texts;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::{DeserializeOwned, Error, IgnoredAny};
 use std::borrow::Cow;
 use tokens::{Edit, Tokens};
 
@@ -42,6 +42,20 @@ pub(super) fn check<'j>(json: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, 
         }
         Ok(checked.edits)
     })
+}
+
+/// Returns a response in which long decimals are respelled as strings. One that doesn't match its
+/// shape is returned unchanged, because a client accepts more than a server.
+///
+/// # Errors
+///
+/// A decimal has more digits than its type holds.
+pub(super) fn keep_decimals<'j>(
+    json: &'j [u8],
+    shape: &Shape,
+) -> serde_json::Result<Cow<'j, [u8]>> {
+    rewrite(json, |tokens| walk::exact_numbers(tokens, shape))
+        .map_err(|(error, pointer)| Error::custom(pointer::prefix(&pointer, &error.to_string())))
 }
 
 /// Warns of the keys that serde has skipped in a body that [`check`] hasn't seen.

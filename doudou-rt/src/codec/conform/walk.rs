@@ -29,11 +29,26 @@ pub(super) struct Checked {
 pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Checked, Mismatch> {
     let mut walk = Walk::new(tokens, None);
     walk.visit(shape, Value::at(0))?;
-    if let Some(&(at, _)) = walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
-        let fault = Fault::Expected("a string with no more digits than the decimal holds");
-        return Err(Mismatch { at, fault });
+    Ok(Checked { edits: unless_rounded(walk.numbers)?, may_ignore: walk.may_ignore })
+}
+
+/// Returns the replacements of the numbers that serde would misread, or none if the document doesn't
+/// match its shape.
+pub(super) fn exact_numbers(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<Edit>, Mismatch> {
+    let mut walk = Walk::new(tokens, None);
+    match walk.visit(shape, Value::at(0)) {
+        Ok(()) => unless_rounded(walk.numbers),
+        Err(_) => Ok(Vec::new()),
     }
-    Ok(Checked { edits: walk.numbers, may_ignore: walk.may_ignore })
+}
+
+/// Fails if one of the replacements is [`ROUNDED`].
+fn unless_rounded(numbers: Vec<Edit>) -> Result<Vec<Edit>, Mismatch> {
+    let Some(&(at, _)) = numbers.iter().find(|(_, text)| text == ROUNDED) else {
+        return Ok(numbers);
+    };
+    let fault = Fault::Expected("a string with no more digits than the decimal holds");
+    Err(Mismatch { at, fault })
 }
 
 /// Whether one value matches a shape.

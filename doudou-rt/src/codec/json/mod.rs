@@ -29,8 +29,17 @@ pub(crate) struct Writer {
     is_verbatim: bool,
     /// The offset of the latest value in an `Option`, where a client accepts `null`.
     optional_at: usize,
+    /// Whether it writes a request, in which `null` would mean something else than the number.
+    is_request: bool,
     /// The number of further levels that a client can read.
     levels_left: isize,
+}
+
+/// Writes the JSON of a client's request. Fails for a number that JSON can't hold.
+pub(crate) fn to_request<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>> {
+    let mut writer = Writer { is_request: true, ..Writer::new(Vec::with_capacity(128)) };
+    value.serialize(&mut writer)?;
+    Ok(writer.buffer)
 }
 
 /// Appends text as it is.
@@ -54,7 +63,13 @@ impl fmt::Write for Writer {
 
 impl Writer {
     pub(crate) fn new(buffer: Vec<u8>) -> Self {
-        Self { buffer, is_verbatim: false, optional_at: usize::MAX, levels_left: DEPTH_LIMIT - 1 }
+        Self {
+            buffer,
+            is_verbatim: false,
+            optional_at: usize::MAX,
+            is_request: false,
+            levels_left: DEPTH_LIMIT - 1,
+        }
     }
 
     /// Returns an error that points to the next value.
@@ -63,9 +78,12 @@ impl Writer {
         Error::custom(pointer::prefix(&pointer::at_end(&self.buffer, true), reason))
     }
 
-    /// Writes NaN or an infinity as `null` if it is the value of an `Option`, and fails otherwise.
+    /// Writes NaN or an infinity as `null` in an `Option` of a response, and fails otherwise.
     #[cold]
     fn not_finite(&mut self, number: f64) -> Result<()> {
+        if self.is_request {
+            return Err(self.refuse(&format!("JSON can't hold the number {number}")));
+        }
         let is_optional = self.optional_at == self.buffer.len();
         if is_optional {
             return self.serialize_none();

@@ -12,11 +12,12 @@ mod visitors;
 
 use super::formats::WithExample;
 use super::{decimal, pointer};
-use crate::body::shape::without_bom;
+use crate::body::shape::{Shape, without_bom};
 use doudou_text::serde_message;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
+use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 use std::fmt;
 use visitors::{Integer, Parts, Variants, wide_integer};
@@ -30,6 +31,30 @@ pub(super) fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, (serde_json::E
     Reader::new(json, |_, error, pointer| (error, pointer)).read()
 }
 
+/// Decodes JSON that a client has received, and keeps all digits of its decimals.
+///
+/// With a `shape`, the work limit applies, and the decimals that serde buffers are exact too.
+pub(crate) fn read_response<T: DeserializeOwned>(
+    json: &[u8],
+    shape: Option<&Shape>,
+) -> serde_json::Result<T> {
+    let json = prepare_response(json, shape)?;
+    let mut inner = serde_json::Deserializer::from_slice(without_bom(&json));
+    let value = T::deserialize(Strict { inner: &mut inner, trail: &Trail::<true>::default() })?;
+    inner.end()?;
+    Ok(value)
+}
+
+/// The part of [`read_response`] that isn't compiled for each type.
+fn prepare_response<'j>(
+    json: &'j [u8],
+    shape: Option<&Shape>,
+) -> serde_json::Result<Cow<'j, [u8]>> {
+    let Some(shape) = shape else { return Ok(json.into()) };
+    shape.check(json)?;
+    super::conform::keep_decimals(json, shape)
+}
+
 /// Converts an error, given the JSON text and the pointer to its location.
 type Convert<E> = fn(&[u8], serde_json::Error, String) -> E;
 
@@ -37,7 +62,7 @@ type Convert<E> = fn(&[u8], serde_json::Error, String) -> E;
 pub(super) struct Reader<'j, E> {
     json: &'j [u8],
     inner: serde_json::Deserializer<serde_json::de::SliceRead<'j>>,
-    trail: Trail,
+    trail: Trail<false>,
     convert: Convert<E>,
 }
 
@@ -80,7 +105,11 @@ impl<'j, E> Reader<'j, E> {
 }
 
 #[cold]
-fn locate(error: serde_json::Error, trail: Trail, json: &[u8]) -> (serde_json::Error, String) {
+fn locate(
+    error: serde_json::Error,
+    trail: Trail<false>,
+    json: &[u8],
+) -> (serde_json::Error, String) {
     let message = error.to_string();
     let mut at = trail.pointer(json);
     // serde reports these at the object, and names the field only in the message.
@@ -96,15 +125,15 @@ pub(crate) fn exact_integer(number: f64) -> Option<i64> {
     if is_exact { Some(number as i64) } else { None }
 }
 
-/// The notes that are taken while reading.
+/// The notes that are taken while reading a request, or else a `RESPONSE`.
 #[derive(Debug, Default)]
-struct Trail {
+struct Trail<const RESPONSE: bool> {
     /// Indexes of the elements that enclose an error, innermost first.
     steps: RefCell<Vec<usize>>,
     has_skipped: Cell<bool>,
 }
 
-impl Trail {
+impl<const RESPONSE: bool> Trail<RESPONSE> {
     /// Records that `error` is in the element with this index, and returns it.
     #[cold]
     fn step<E>(&self, number: usize, error: E) -> E {
@@ -171,9 +200,9 @@ impl<'de> Visitor<'de> for Step<'_> {
 }
 
 /// Wraps a `serde_json` deserializer to follow the JSON schema's rules and to locate errors.
-struct Strict<'t, D> {
+struct Strict<'t, D, const RESPONSE: bool> {
     inner: D,
-    trail: &'t Trail,
+    trail: &'t Trail<RESPONSE>,
 }
 
 /// Forwards methods to `serde_json` with a wrapped visitor.
@@ -187,7 +216,9 @@ macro_rules! forward {
     )*};
 }
 
-impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
+impl<'de, D: Deserializer<'de>, const RESPONSE: bool> Deserializer<'de>
+    for Strict<'_, D, RESPONSE>
+{
     type Error = D::Error;
 
     // For these scalars, `serde_json` already agrees with the schema.
@@ -272,15 +303,21 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         self.deserialize_seq(visitor)
     }
 
-    /// Reads a struct as a map, because `serde_json` would also accept an array.
+    /// Reads the struct of a request as a map, because `serde_json` would also accept an array. A
+    /// response may have one: PHP writes `[]` for an empty object.
     #[inline]
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
-        _: &'static [&'static str],
+        name: &'static str,
+        fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        self.inner.deserialize_map(Parts { visitor, trail: self.trail })
+        let visitor = Parts { visitor, trail: self.trail };
+        if RESPONSE {
+            self.inner.deserialize_struct(name, fields, visitor)
+        } else {
+            self.inner.deserialize_map(visitor)
+        }
     }
 
     #[inline]

@@ -65,12 +65,12 @@ pub(super) fn wide_integer<'de, N: FromStr + TryFrom<i64>, D: Deserializer<'de>>
 }
 
 /// Applies [`Strict`] to nested values.
-pub(super) struct Parts<'t, V> {
+pub(super) struct Parts<'t, V, const RESPONSE: bool> {
     pub(super) visitor: V,
-    pub(super) trail: &'t Trail,
+    pub(super) trail: &'t Trail<RESPONSE>,
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Parts<'_, V> {
+impl<'de, V: Visitor<'de>, const RESPONSE: bool> Visitor<'de> for Parts<'_, V, RESPONSE> {
     type Value = V::Value;
 
     pass_on_expecting! { visitor }
@@ -120,12 +120,14 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Parts<'_, V> {
 }
 
 /// A seed that reads a nested value through [`Strict`].
-struct Part<'t, S> {
+struct Part<'t, S, const RESPONSE: bool> {
     seed: S,
-    trail: &'t Trail,
+    trail: &'t Trail<RESPONSE>,
 }
 
-impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Part<'_, S> {
+impl<'de, S: DeserializeSeed<'de>, const RESPONSE: bool> DeserializeSeed<'de>
+    for Part<'_, S, RESPONSE>
+{
     type Value = S::Value;
 
     #[inline]
@@ -135,14 +137,14 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Part<'_, S> {
 }
 
 /// Reads the items of an array through [`Strict`], and records the index of one that fails.
-struct Elements<'t, A> {
+struct Elements<'t, A, const RESPONSE: bool> {
     inner: A,
-    trail: &'t Trail,
+    trail: &'t Trail<RESPONSE>,
     /// The index of the next item.
     number: usize,
 }
 
-impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
+impl<'de, A: SeqAccess<'de>, const RESPONSE: bool> SeqAccess<'de> for Elements<'_, A, RESPONSE> {
     type Error = A::Error;
 
     #[inline]
@@ -165,14 +167,14 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
 }
 
 /// Reads the members of an object through [`Strict`], and records the index of one that fails.
-struct Entries<'t, A> {
+struct Entries<'t, A, const RESPONSE: bool> {
     inner: A,
-    trail: &'t Trail,
+    trail: &'t Trail<RESPONSE>,
     /// The index of the member whose value is read next.
     number: usize,
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Entries<'_, A> {
+impl<'de, A: MapAccess<'de>, const RESPONSE: bool> MapAccess<'de> for Entries<'_, A, RESPONSE> {
     type Error = A::Error;
 
     /// Keys are always strings, so they need no wrapper.
@@ -205,12 +207,12 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Entries<'_, A> {
 
 /// Reads an externally tagged enum: a string for a unit variant, otherwise an object with one
 /// entry.
-pub(super) struct Variants<'t, V> {
+pub(super) struct Variants<'t, V, const RESPONSE: bool> {
     pub(super) visitor: V,
-    pub(super) trail: &'t Trail,
+    pub(super) trail: &'t Trail<RESPONSE>,
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Variants<'_, V> {
+impl<'de, V: Visitor<'de>, const RESPONSE: bool> Visitor<'de> for Variants<'_, V, RESPONSE> {
     type Value = V::Value;
 
     pass_on_expecting! { visitor }

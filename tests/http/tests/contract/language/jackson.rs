@@ -1,12 +1,13 @@
 //! The modules of `doudou_rt::jackson` write what Jackson writes, and the document says so.
 
-use doudou_rt::http::Request;
-use doudou_rt::{Body, Service, testing};
+use doudou_rt::client::ClientError;
+use doudou_rt::http::{Method, Request};
+use doudou_rt::{Body, Description, Response, Service, testing};
 use http_body_util::BodyExt as _;
 
 use crate::documents::{Direction, Document};
 use crate::language::generated::jackson::api::{OrdersClient, OrdersMock, OrdersServer};
-use crate::language::generated::jackson::svc::{Filter, Order, Orders};
+use crate::language::generated::jackson::svc::{Bill, Filter, Order, Orders, Parcel};
 
 struct Defaults;
 
@@ -74,6 +75,57 @@ async fn the_client_and_the_mock_use_the_formats() {
     for seed in 0..20 {
         let mock = OrdersServer::new(OrdersMock::with_seed(seed).unwrap());
         OrdersClient::from(testing::client(mock)).post_order(order.clone()).await.unwrap();
+    }
+}
+
+/// A service in another language, which answers every request with this JSON.
+#[derive(Clone)]
+struct Foreign(&'static str);
+
+impl Service for Foreign {
+    fn descriptions() -> impl Iterator<Item = Description> {
+        std::iter::empty()
+    }
+
+    fn route(_: &Method, _: &str) -> Option<usize> {
+        None
+    }
+
+    fn call(self, _: Request<Body>) -> impl Future<Output = Response> + Send {
+        std::future::ready(Response::new(self.0.into()))
+    }
+}
+
+fn foreign(json: &'static str) -> OrdersClient {
+    testing::client(Foreign(json)).into()
+}
+
+#[tokio::test]
+async fn the_client_reads_a_decimal_from_a_number_exactly_or_fails() {
+    let amount = "12345678901234.5678".parse().unwrap();
+    let price = |json| foreign(json).get_price(Filter { price: amount });
+    assert_eq!(price("12345678901234.5678").await.unwrap(), amount);
+    let order = foreign(r#"{"price": 12345678901234.5678}"#).post_order(Order::default());
+    assert_eq!(order.await.unwrap().price, Some(amount));
+    let bill = foreign(r#"{"amount": 12345678901234.5678, "state": "Paid"}"#).get_bill();
+    assert_eq!(bill.await.unwrap(), Bill::Paid { amount });
+
+    let long = price("0.12345678901234567890123456789012").await;
+    assert!(matches!(long, Err(ClientError::Decode { .. })), "{long:?}");
+    let bill = foreign(r#"{"state": "Paid", "amount": 0.12345678901234567890123456789012}"#);
+    assert!(matches!(bill.get_bill().await, Err(ClientError::Decode { .. })));
+    // PHP writes an empty object so.
+    assert_eq!(foreign("[]").post_order(Order::default()).await.unwrap(), Order::default());
+}
+
+#[tokio::test]
+async fn the_client_sends_no_nan_as_null() {
+    for weight in [f64::NAN, f64::INFINITY] {
+        let error = foreign("null").post_parcel(Parcel { weight: Some(weight) }).await.unwrap_err();
+        assert!(
+            matches!(&error, ClientError::Request(text) if text.contains("/weight")),
+            "{error}"
+        );
     }
 }
 

@@ -16,6 +16,16 @@ pub trait Orders {
     async fn get_price(&self, #[query] filter: Filter) -> Result<Decimal> {
         Ok(filter.price)
     }
+
+    /// Returns a bill, in which serde buffers the decimals.
+    async fn get_bill(&self) -> Result<Bill> {
+        Ok(Bill::Paid { amount: Decimal::ONE })
+    }
+
+    /// Returns the weight.
+    async fn post_parcel(&self, parcel: Parcel) -> Result<Option<f64>> {
+        Ok(parcel.weight)
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -43,4 +53,15 @@ pub struct Order {
 pub struct Filter {
     #[serde(with = "jackson::decimal")]
     pub price: Decimal,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "state")]
+pub enum Bill {
+    Paid { amount: Decimal },
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Parcel {
+    pub weight: Option<f64>,
 }

@@ -3,6 +3,7 @@
 fn main() {
     doudou_ddl::compile("before");
     doudou_ddl::compile("after");
+    doudou_ddl::compile("clinic");
     doudou_ddl::compile("domains");
     doudou_ddl::compile("instants");
     doudou_ddl::compile("keyed");
@@ -14,4 +15,5 @@ fn main() {
     doudou_ddl::compile("widened");
     doudou_ddl::compile("zoned");
     doudou_build::compile("office.rs");
+    doudou_build::compile("reception.rs");
 }

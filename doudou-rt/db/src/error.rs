@@ -60,6 +60,9 @@ pub enum Error {
         /// The name of the violated constraint. On SQLite it is `None` for raw SQL and for
         /// a violation caused by a cascade.
         constraint: Option<String>,
+        /// The field that refers to a missing row, if that is known.
+        #[doc(hidden)]
+        field: Option<&'static str>,
     },
     /// A value does not fit its column or a check, a list is too long, or a sort name, page or
     /// cursor is invalid.
@@ -68,6 +71,8 @@ pub enum Error {
     Invalid {
         /// A description of the problem that names the column or argument.
         message: String,
+        #[doc(hidden)]
+        misfit: Option<Box<Misfit>>,
     },
     /// A row-level security policy forbids the new row, or it would belong to another tenant.
     #[error("{message}")]
@@ -156,6 +161,16 @@ pub enum Error {
     Other(BoxError),
 }
 
+/// The value of one column that an [`Error::Invalid`] is about.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Misfit {
+    /// The name of the column's field, unless the caller of a service must not see it.
+    pub field: Option<&'static str>,
+    /// A clause such as "it is too long".
+    pub reason: String,
+}
+
 impl std::fmt::Debug for Error {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         std::fmt::Display::fmt(self, f)
@@ -164,7 +179,16 @@ impl std::fmt::Debug for Error {
 
 impl Error {
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
-        Self::Invalid { message: message.into() }
+        Self::Invalid { message: message.into(), misfit: None }
+    }
+
+    /// Returns [`Self::Invalid`] with a [`Misfit`].
+    pub(crate) fn misfit(message: String, field: Option<&'static str>, reason: &str) -> Self {
+        Self::Invalid { message, misfit: Some(Box::new(Misfit { field, reason: reason.into() })) }
+    }
+
+    pub(crate) fn foreign_key(constraint: Option<String>) -> Self {
+        Self::ForeignKey { constraint, field: None }
     }
 
     /// Converts the failure to read the result of a write that is not undone.

@@ -69,7 +69,7 @@ pub mod __private {
     pub use crate::driver::in_background;
     pub use crate::error::invalid;
     pub use crate::options::settings::declared_zone;
-    pub use crate::table::{Live, Mark, Marker};
+    pub use crate::table::{Live, Mark, Marker, fields_of_index};
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
 

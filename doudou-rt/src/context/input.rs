@@ -291,6 +291,15 @@ pub fn request_path() -> Option<String> {
     with_active(|input| if input.0.is_some() { Some(input.path().to_owned()) } else { None })
 }
 
+/// Runs `work` on the query and the bodies of the current request, if there is one.
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+pub(super) fn with_fields(work: impl FnOnce(&str, &[Fields])) {
+    keep(|buffers| {
+        let query = buffers.target.split_once('?').map_or("", |(_, query)| query);
+        work(query, &buffers.fields);
+    });
+}
+
 /// Records that the current request has a cookie or a key that shared caches ignore.
 pub(crate) fn mark_private() {
     keep(|buffers| buffers.is_private = true);

@@ -15,6 +15,8 @@ pub(crate) mod propagation;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+pub(crate) mod sent_field;
 pub(crate) mod status;
 pub(crate) mod task;
 

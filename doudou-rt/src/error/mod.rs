@@ -1,6 +1,8 @@
 //! Service errors and their conversion to problem details (RFC 9457).
 
 mod cause;
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+mod database;
 mod format;
 mod message;
 mod problem;

@@ -263,7 +263,7 @@ where
         // winner only with a locking read.
         let mut must_lock = false;
         let read = |rows: Condition<T>, must_lock| {
-            if must_lock { rows.for_update() } else { rows.into_query() }
+            if must_lock { rows.into_query().latest() } else { rows.into_query() }
         };
         // The second round is for a hash that a concurrent login or reset has replaced.
         for _ in 0..2 {

@@ -3,12 +3,14 @@
 
 pub mod after;
 pub mod before;
+pub mod clinic;
 pub mod domains;
 pub mod instants;
 pub mod keyed;
 pub mod legacy;
 pub mod moments;
 pub mod office;
+pub mod reception;
 pub mod sites;
 pub mod uuids;
 pub mod wide;
@@ -16,6 +18,7 @@ pub mod widened;
 pub mod zoned;
 
 doudou_rt::include_tables!(pub mod dao, "after");
+doudou_rt::include_tables!(pub mod clinic_dao, "clinic");
 doudou_rt::include_tables!(pub mod domains_dao, "domains");
 doudou_rt::include_tables!(pub mod instants_dao, "instants");
 doudou_rt::include_tables!(pub mod keyed_dao, "keyed");

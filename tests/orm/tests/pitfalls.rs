@@ -29,16 +29,14 @@ async fn a_long_list_without_a_limit_is_warned_of() {
 }
 
 #[tokio::test]
-async fn an_upsert_that_restores_a_row_or_meets_another_spelling_is_warned_of() {
-    let mut wrong = Vec::new();
+async fn an_upsert_that_meets_another_spelling_is_warned_of() {
     for is_batch in [false, true] {
         let (urls, _guard) = all_urls().await;
         for (number, url) in urls.iter().enumerate() {
             // A warning appears once for each table name.
             let db = start(url, &[("DB_PREFIX", &format!("{is_batch}{number}_"))]).await.unwrap();
-            let store = async |name: &str, team: &str, is_meant: bool| {
-                let restore = || is_meant.then(|| user::DELETED_AT.set(None));
-                let [ada, bob] = [name, "bob"].map(|name| named(name).with(restore()));
+            let is_warned = async |name: &str, team: &str| {
+                let [ada, bob] = [name, "bob"].map(named);
                 let [code, other] = [team, "other"].map(|name| team::New { name: name.into() });
                 let log = logged(async {
                     if is_batch {
@@ -51,43 +49,21 @@ async fn an_upsert_that_restores_a_row_or_meets_another_spelling_is_warned_of() 
                 })
                 .await;
                 assert!(!log.contains(team), "{log}");
-                ["soft-deleted", "collation"].map(|word| log.contains(word))
+                log.contains("collation")
             };
             for _ in 0..2 {
-                assert_eq!(store("ada", "aB3x", false).await, [false; 2]);
+                assert!(!is_warned("ada", "aB3x").await);
             }
-            let id = db.one(user::NAME.eq("ada")).await.unwrap().id;
-            db.delete::<User>(id).await.unwrap();
-            assert_eq!(store("ada", "aB3x", true).await, [false; 2]);
-            db.delete::<User>(id).await.unwrap();
-            let warned = store("ada", "Ab3X", false).await;
+            assert_eq!(is_warned("ada", "Ab3X").await, db.backend() == Backend::MySql, "{url}");
             if db.backend() == Backend::MySql {
                 // A declared collation shows that the spellings were considered.
                 let table = format!("{is_batch}{number}_user");
                 let alter = format!("ALTER TABLE {table} MODIFY name varchar(255) NOT NULL");
                 db.execute(&alter, ()).await.unwrap();
-                assert_eq!(store("ADA", "aB3x", false).await, [false; 2]);
-            }
-            if warned != [true, db.backend() == Backend::MySql] {
-                wrong.push((db.backend(), is_batch, warned));
+                assert!(!is_warned("ADA", "aB3x").await);
             }
         }
     }
-    assert!(wrong.is_empty(), "{wrong:?}");
-}
-
-#[tokio::test]
-async fn an_empty_list_that_widens_a_write_to_all_rows_is_warned_of() {
-    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
-    let none = || reading::LEVEL.is_in(Vec::<f32>::new());
-    let some = reading::LEVEL.gt(1.0_f32);
-    for meant in [Condition::<Reading>::every_row(), none(), none().not().and(some.clone())] {
-        assert!(!logged(db.delete_where(meant)).await.contains("every_row"));
-    }
-    assert!(logged(db.delete_where(none().not())).await.contains("every_row"));
-    let update = db.update_returning(some.or(none().not()), reading::LEVEL.set(1.0_f32));
-    assert!(logged(update).await.contains("every_row"));
-    assert!(logged(db.delete_where(team::NAME.contains(""))).await.contains("every_row"));
 }
 
 #[tokio::test]
@@ -195,7 +171,7 @@ async fn raw_sql_on_sqlite_compares_times_of_day_and_columns_of_different_types(
 }
 
 #[tokio::test]
-async fn a_comparison_that_sqlite_gets_wrong_is_warned_of() {
+async fn a_comparison_that_sqlite_gets_wrong_fails() {
     let statements = [
         ("SELECT max(price), coalesce(price, 0), price p, clock FROM {} ORDER BY price, id", false),
         ("SELECT 1 FROM {} WHERE price IN (SELECT price FROM {}) AND clock > '01:00'", false),
@@ -207,10 +183,13 @@ async fn a_comparison_that_sqlite_gets_wrong_is_warned_of() {
         ("WITH x(p) AS (SELECT price FROM {}) SELECT 1 FROM x WHERE p > 20", true),
         ("SELECT time(clock) FROM {}", true),
     ];
-    for (number, (sql, is_wrong)) in statements.into_iter().enumerate() {
-        // A warning appears once for each table name.
-        let db = start("sqlite::memory:", &[("DB_PREFIX", &format!("c{number}_"))]).await.unwrap();
-        let sql = sql.replace("{}", &format!("c{number}_sample"));
-        assert_eq!(logged(db.execute(&sql, ())).await.contains("as text"), is_wrong, "{sql}");
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    for (sql, is_wrong) in statements {
+        let error = db.execute(&sql.replace("{}", "sample"), ()).await.err();
+        assert_eq!(
+            error.map(|error| error.to_string().contains("as text")),
+            is_wrong.then_some(true),
+            "{sql}"
+        );
     }
 }

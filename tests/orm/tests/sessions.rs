@@ -5,7 +5,6 @@ use doudou_test_support::orm::connect;
 use doudou_test_support::{needs, postgres_server};
 
 use crate::lent::run;
-use crate::warnings::logged;
 
 /// Returns pairs of a statement that leaves state, and a query whose result shows that state.
 fn states(db: &Db) -> &'static [(&'static str, &'static str)] {
@@ -101,22 +100,22 @@ async fn a_loan_or_a_variable_costs_no_login() {
 }
 
 #[tokio::test]
-async fn a_setting_on_the_pool_is_warned_of() {
+async fn a_setting_needs_a_connection_unless_it_ends_with_its_statement() {
     let (urls, _guard) = crate::urls().await;
     let cases = [
         ("PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON", "PRAGMA", "recursive_triggers"),
         ("SELECT @rank := 1, @@sql_mode", "SET SESSION", "div_precision_increment"),
     ];
     for (url, (harmless, verb, name)) in urls.iter().zip(cases) {
-        let db = connect(url, &[]).await;
+        let db = connect(url, &[("DB_POOL_SIZE", "1")]).await;
         let set = format!("{verb} {name} = 1");
-        let log = logged(async {
-            db.execute(harmless, ()).await?;
-            db.connection().await?.execute(&set, ()).await
-        });
-        assert!(!log.await.contains("Db::connection"));
-        let log = logged(db.execute(&set, ())).await;
-        assert!(log.contains("Db::connection") && log.contains(name), "{url}: {log}");
+        db.execute(harmless, ()).await.unwrap();
+        db.connection().await.unwrap().execute(&set, ()).await.unwrap();
+        let error = db.execute(&set, ()).await.unwrap_err().to_string();
+        assert!(error.contains("Db::connection") && error.contains(name), "{url}: {error}");
+        if url.starts_with("mysql") {
+            assert_eq!(db.query::<Option<i64>>("SELECT @rank", ()).await.unwrap(), [None]);
+        }
     }
 }
 

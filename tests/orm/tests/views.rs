@@ -30,7 +30,7 @@ async fn views_have_relations_tenants_and_cursors() {
         let shelves = db.list_with(shelf::all(), children(spine::SHELF_ID)).await.unwrap();
         assert!(shelves.iter().map(|(_, spines)| spines.len()).eq([2, 1]));
         assert_eq!(db.purge_where(book::ID.eq(0)).await.unwrap(), 1);
-        assert_eq!(db.list(spine::all().join(spine::ID)).await.unwrap().len(), 2);
+        assert_eq!(db.list(spine::ID.has(book::all()).join(spine::ID)).await.unwrap().len(), 2);
     })
     .await;
     let schema = TABLES.schema("");

@@ -24,23 +24,11 @@ pub(crate) async fn logged_at<T>(
 }
 
 #[tokio::test]
-async fn a_lock_outside_a_transaction_is_warned_of_once() {
-    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
-    let lock = async |db: Db| db.list(sale::ID.eq(1).for_update()).await;
-    let logs = [
-        logged(db.transaction(lock)).await,
-        logged(lock(db.clone())).await,
-        logged(lock(db)).await,
-    ];
-    assert_eq!(logs.map(|log| log.contains("Db::transaction")), [false, true, false]);
-}
-
-#[tokio::test]
-async fn another_zone_hidden_operators_and_listen_are_warned_of() {
+async fn another_zone_and_hidden_operators_are_warned_of_and_listen_fails() {
     needs!(Postgres);
     let database = servers()[0].database("warnings").await;
     let db = Db::connect(&database.url).await.unwrap();
-    assert!(logged(db.execute("LISTEN news", ())).await.contains("PgListener"));
+    fails!(db.execute("LISTEN news", ()), doudou_db::Error::Unsupported(_), "PgListener");
     assert_eq!(logged_at(tracing::Level::WARN, Db::connect(&database.url)).await, "");
     let zone = format!("ALTER DATABASE {} SET timezone = 'Asia/Tokyo'", database.name);
     database
@@ -49,20 +37,6 @@ async fn another_zone_hidden_operators_and_listen_are_warned_of() {
         .unwrap();
     let log = logged(Db::connect(&database.url)).await;
     assert!(log.contains("TimeZone=Asia/Tokyo") && log.contains("lacks more"), "{log}");
-}
-
-#[tokio::test]
-async fn rows_that_vanish_with_their_parent_are_warned_of() {
-    use doudou_test_tables::sales_dao::line;
-    let log = async |build: fn()| {
-        logged(async {
-            build();
-            Ok(())
-        })
-        .await
-    };
-    assert_eq!(log(|| drop(line::all().join(line::references::NUMBER.or_none()))).await, "");
-    assert!(log(|| drop(line::all().join(line::references::NUMBER))).await.contains("or_none()"));
 }
 
 #[tokio::test]

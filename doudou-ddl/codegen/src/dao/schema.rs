@@ -24,6 +24,7 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         if fields.iter().any(|field| field.local_time) {
             calls += ".with_local_time(|| ::chrono::Local::now().naive_local())";
         }
+        calls += &field_names_call(table, fields);
 
         // A partition without fields has no module.
         let field_types = if fields.is_empty() {
@@ -49,6 +50,22 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         ));
     }
     code.push("}");
+}
+
+/// Returns the call that names the fields whose columns have other names, if there are any.
+fn field_names_call(table: &Table, fields: &[FieldBinding]) -> String {
+    let mut names = Vec::new();
+    for (at, (column, field)) in table.columns.iter().zip(fields).enumerate() {
+        let name = field.ident.trim_start_matches("r#");
+        if name != column.name {
+            names.push(format!("({at}, {name:?})"));
+        }
+    }
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!(".with_field_names(&[{}])", names.join(", "))
+    }
 }
 
 /// Returns the position of the column that decides whether a row is deleted, or `None` if the table

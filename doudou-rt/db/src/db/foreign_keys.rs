@@ -1,4 +1,4 @@
-//! Runs writes, and finds the violated foreign key on a database that does not name it.
+//! Runs writes, and finds a violated foreign key and its field where the database names neither.
 
 use doudou_model::declared::{Action, ForeignKey};
 
@@ -37,12 +37,22 @@ impl Session<'_> {
         }
 
         match self.run(statement, fetch).await {
-            Err(Error::ForeignKey { constraint: None }) if !self.builder.can.names_foreign_keys => {
-                let constraint = Box::pin(self.violated_key(shape, new, old)).await;
-                Err(Error::ForeignKey { constraint })
+            Err(Error::ForeignKey { mut constraint, field: None }) => {
+                if constraint.is_none() && !self.builder.can.names_foreign_keys {
+                    constraint = Box::pin(self.violated_key(shape, new, old)).await;
+                }
+                let field = constraint.as_deref().and_then(|name| self.field_of_key(shape, name));
+                Err(Error::ForeignKey { constraint, field: field.filter(|_| !new.is_empty()) })
             }
             result => result,
         }
+    }
+
+    /// Returns the field of a table's foreign key with this name.
+    fn field_of_key(&self, shape: &'static Shape, name: &str) -> Option<&'static str> {
+        let keys = (shape.define)(&self.builder.prefix).foreign_keys;
+        let key = keys.iter().find(|key| key.name == name)?;
+        shape.field_names(key.columns.iter().map(String::as_str)).first().copied()
     }
 
     /// Returns the name of the foreign key that a write has violated. Returns `None` if it finds

@@ -56,9 +56,18 @@ impl Db {
         Ok(Self::new(backend::open(&options).await?, options))
     }
 
-    /// Returns the pool of one connection that all handles share for short writes outside the caller's
+    /// Returns the pool of one connection that all handles share for short work outside the caller's
     /// transaction. Returns `None` if the server grants no such connection at the moment.
     pub async fn side_connection(&self) -> Option<Self> {
+        let tested = async {
+            let side = self.open_side_connection().await?;
+            side.ping().await.map(|()| side.clone())
+        };
+        tokio::time::timeout(SIDE_CONNECTION_WAIT, tested).await.ok()?.ok()
+    }
+
+    /// Like [`Self::side_connection`], but doesn't test it.
+    pub(super) async fn open_side_connection(&self) -> Result<&Self> {
         let shared = &self.0.shared;
         let open = || async {
             let side = self.side_pool(1).await?;
@@ -66,13 +75,9 @@ impl Db {
             if let Some(state) = shared.job_state.get() {
                 side.0.shared.job_state.get_or_init(|| Arc::clone(state));
             }
-            Result::Ok(side)
+            Ok(side)
         };
-        let tested = async {
-            let side = shared.side_connection.get_or_try_init(open).await?;
-            side.ping().await.map(|()| side.clone())
-        };
-        tokio::time::timeout(SIDE_CONNECTION_WAIT, tested).await.ok()?.ok()
+        shared.side_connection.get_or_try_init(open).await
     }
 
     /// Returns the state that doudou-jobs keeps for this pool. It must not hold a handle.

@@ -54,9 +54,7 @@ impl Session<'_> {
         // These columns follow the stored row; see `Dialect::merge`.
         let returned_flag = width;
         let existed_flag = width + 1;
-        let old_deletion_mark = width + 2;
         let stored = if !rows.0.is_null(0, returned_flag) {
-            self.warn_if_restored(upsert, &rows, 0, old_deletion_mark);
             Ok(rows)
         } else if rows.0.is_null(0, existed_flag) {
             // The row was missing, and its insert has returned nothing.
@@ -119,8 +117,8 @@ impl Session<'_> {
         } else {
             builder.update(&rows, changes, true)
         };
-        // The query reads the old mark of a soft delete. Without one, any column will do.
-        let projection = Projection::Terms(vec![Term::column(shape.deleted.unwrap_or(0))]);
+        // The query only shows whether the row exists, so any column will do.
+        let projection = Projection::Terms(vec![Term::column(0)]);
         let find = builder.select(&Select { projection, ..Select::new(rows) });
         let mode = InsertMode { returning: true, ..InsertMode::default() };
         let insert = builder.insert(shape, &mut [row], mode);

@@ -33,6 +33,7 @@ mod session;
 mod shards;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod sharing;
+mod snapshot;
 mod sync;
 mod table_set;
 mod tenancy;

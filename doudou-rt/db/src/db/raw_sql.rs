@@ -8,6 +8,7 @@ use super::operation::Operation;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::read::Reading;
 use super::session::Session;
+use crate::driver::snapshot::Usage;
 use crate::driver::{Access, Outcome, Script, Search, StoredCode};
 use crate::error::{Error, Result};
 use crate::sql::Use;
@@ -153,7 +154,13 @@ impl Db {
         let is_queued_or_repeated =
             access != Access::Unqueued || self.repeats_writes() && is_one_write(sql);
         if !is_queued_or_repeated {
-            return self.session(operation).await?.run_script(sql, arguments, fetch).await;
+            let mut session = self.session(operation).await?;
+            if session.has_snapshot() && !session.is_own() {
+                let syntax = session.checkout.connection()?.physical()?.syntax();
+                let usage = Usage::of_sql(sql, syntax, false);
+                Box::pin(session.avoid_old_snapshot(self, usage, sql)).await?;
+            }
+            return session.run_script(sql, arguments, fetch).await;
         }
 
         let sql = sql.to_owned();
@@ -170,6 +177,11 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Whether the statements are doudou's, on its own tables.
+    fn is_own(&self) -> bool {
+        self.builder.view.as_ref().is_some_and(|view| matches!(view.usage, Use::OwnTables))
+    }
+
     /// Returns the first name that a query of the catalogue finds.
     pub(super) async fn find_name(&mut self, (text, arguments): Search) -> Result<Option<String>> {
         let settings = self.settings(false)?;
@@ -185,8 +197,7 @@ impl Session<'_> {
     ) -> Result<Outcome> {
         let is_pinned = matches!(self.checkout, Checkout::Nested(_));
         let known = &self.shared.tenant_tables;
-        let view = self.builder.view.as_deref();
-        let is_own = view.is_some_and(|view| matches!(view.usage, Use::OwnTables));
+        let is_own = self.is_own();
         if !is_own {
             known.check_known(&self.builder, sql)?;
         }

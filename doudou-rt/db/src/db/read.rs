@@ -8,7 +8,7 @@ use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use super::unintended::warn_if_long;
 use crate::driver::Outcome;
-use crate::driver::errors::warn_once;
+use crate::driver::snapshot::Usage;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Rows, Select};
@@ -162,27 +162,15 @@ impl Db {
                 "every optional filter of `{method}` on `{table}` is `None`; give at least one a \
                  value, or `sort` the query if its first row is meant"
             );
-            return Err(Error::Invalid { message });
+            return Err(Error::invalid(message));
         }
         Ok(first_only(select))
     }
 
-    /// Converts a query to its untyped form, and warns of a missing index or a lock without effect.
+    /// Converts a query to its untyped form, and warns of a missing index.
     pub(super) fn prepare(&self, query: impl IntoQuery) -> Select {
         let select = query.into_query().finish();
         warn_if_unindexed(&self.0.shared.options, &select.rows);
-
-        let is_in_transaction = || {
-            self.0.pinned.as_ref().is_some_and(|pinned| pinned.depth > 0) || self.joined().is_some()
-        };
-        // On the outer handle of a transaction, the query fails with `Error::Outside` instead.
-        if select.for_update && !is_in_transaction() && !self.is_outside() {
-            warn_once(format!(
-                "`for_update` on `{}` holds no lock outside a transaction; run the query and its \
-                 writes in `Db::transaction`",
-                select.rows.shape.name()
-            ));
-        }
         select
     }
 
@@ -225,9 +213,13 @@ impl Db {
 
         let mut session = self.session(operation).await?;
         let query = build(&session.builder)?;
+        if session.has_snapshot() {
+            Box::pin(session.avoid_old_snapshot(self, Usage::of(&query), query.text.as_str()))
+                .await?;
+        }
         if session.depth > 0 {
             // The query may lock rows until the end of the transaction.
-            session.checkout.connection()?.physical()?.note_query(&query);
+            session.checkout.connection()?.physical()?.note_query(&query)?;
         }
         Ok(session.run(query, true).await?.rows)
     }

@@ -9,7 +9,7 @@ use super::operation::Operation;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
-use super::unintended::warn_if_widened;
+use super::unintended::refuse_widened;
 use super::update::soft_delete_changes;
 use crate::driver::Access;
 use crate::error::{Error, Result};
@@ -68,7 +68,7 @@ impl Db {
         changes: Option<Changes>,
     ) -> Result<Vec<AnyRow>> {
         warn_if_unindexed(&self.0.shared.options, &rows);
-        warn_if_widened(operation, &rows);
+        refuse_widened(operation, &rows)?;
 
         if let Some(changes) = &changes {
             if changes.0.is_empty() {

@@ -13,7 +13,7 @@ use crate::driver::{Outcome, Script, Search};
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
 use crate::sql::tree::{Rows, Select};
-use crate::sql::{Builder, Effect, Statement};
+use crate::sql::{Builder, Effect, Lock, Statement};
 use crate::value::Fetched;
 
 /// One operation, with the connection that is reserved for it.
@@ -33,6 +33,13 @@ pub(super) struct Session<'a> {
 impl Session<'_> {
     /// Runs a statement with the settings of the handle. `fetch` says that its rows are needed.
     pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
+        if self.depth == 0 && statement.reads.lock == Lock::ForUpdate {
+            return Err(Error::Unsupported(format!(
+                "`for_update` on `{}` would hold no lock outside a transaction; run the query and its \
+                 writes in `Db::transaction`",
+                statement.shape.name()
+            )));
+        }
         if self.builder.unchecked_table().is_some() {
             Box::pin(self.check_widths()).await?;
         }

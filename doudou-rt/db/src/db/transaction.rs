@@ -63,6 +63,25 @@ impl Repeats {
 /// A transaction starts with `BEGIN IMMEDIATE`, so it holds the write lock throughout, and only one
 /// transaction runs at a time.
 ///
+/// # MySQL and MariaDB
+///
+/// At the default level, `RepeatableRead`, the first plain read takes a snapshot that all later ones
+/// share. A check after `for_update` would then miss what the previous holder of the lock has
+/// committed. So unless a level is stated, these rules apply to a `for_update` after a plain read:
+///
+/// | Before the lock, the transaction has | Its later plain reads |
+/// |---|---|
+/// | only read | take a new snapshot, because the transaction begins anew just before the lock |
+/// | locked rows, enqueued a job, or claimed an idempotency key | run on one connection outside the pool, which all transactions share. After its first write, they fail. |
+/// | written | fail with [`Error::Unsupported`] |
+///
+/// Writes and locking reads never fail for this. To avoid the error, take all locks before the first
+/// plain read, or state [`Isolation::ReadCommitted`].
+///
+/// An upsert and a subquery of the locking query count as plain reads. So do a `CALL` and
+/// [`Db::sqlx`], which also count as writes, and whose own reads aren't checked. A read inside a
+/// trigger isn't noticed.
+///
 /// # PostgreSQL
 ///
 /// - **Each write runs in a savepoint**, because PostgreSQL would otherwise abort the transaction

@@ -1,4 +1,4 @@
-//! Warnings about operations that reach other rows than their caller may expect.
+//! Notices the operations that reach other rows than their caller may expect.
 
 use sea_query::BinOper;
 
@@ -6,8 +6,9 @@ use super::operation::Operation;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::errors::warn_once;
+use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Pattern, Rows, Select};
-use crate::table::{Live, Type};
+use crate::table::Type;
 use crate::value::{Bound, Fetched};
 
 /// The number of rows above which a list should state its limit.
@@ -23,15 +24,16 @@ pub(super) fn warn_if_long(select: &Select, found: &Fetched) {
     }
 }
 
-/// Warns if an empty list or text makes the condition of a write match every row.
-pub(super) fn warn_if_widened(operation: Operation, rows: &Rows) {
-    if forced_result(&rows.node) == Some(true) {
-        warn_once(format!(
-            "an empty list or text made `{operation}` match every row of `{}`; test for it \
-             first, and pass `Condition::every_row()` if that is meant",
-            rows.shape.name()
-        ));
+/// Fails if an empty list or text makes the condition of a write match every row.
+pub(super) fn refuse_widened(operation: Operation, rows: &Rows) -> Result<()> {
+    if forced_result(&rows.node) != Some(true) {
+        return Ok(());
     }
+    Err(Error::invalid(format!(
+        "an empty list or text makes `{operation}` match every row of `{}`; test for it first, and \
+         pass `Condition::every_row()` if that is meant",
+        rows.shape.name()
+    )))
 }
 
 /// Returns the result of a condition, if its empty lists and texts alone decide it.
@@ -39,11 +41,15 @@ fn forced_result(node: &Node) -> Option<bool> {
     match node {
         Node::In(_, values) if values.is_empty() => Some(false),
         Node::Includes { needs_all, elements, .. } if elements.is_empty() => Some(*needs_all),
-        // Every text contains the empty one, and starts and ends with it.
-        Node::Matches(_, pattern, text) if text.is_empty() && *pattern != Pattern::Like => {
+        Node::Matches(_, Pattern::Like, text) if text.is_empty() => None,
+        // A pattern such as `format!("{prefix}%")` has lost its text.
+        Node::Matches(_, Pattern::Like, text) if text.bytes().all(|byte| byte == b'%') => {
             Some(true)
         }
+        // Every text contains the empty one, and starts and ends with it.
+        Node::Matches(_, _, text) if text.is_empty() => Some(true),
         Node::With(_, node) => forced_result(node),
+        Node::Has(_, rows) => forced_result(&rows.node),
         Node::Not(node) => forced_result(node).map(|result| !result),
         Node::List(operator, nodes) => {
             // One true operand decides an `OR`, and one false operand an `AND`.
@@ -63,14 +69,9 @@ fn forced_result(node: &Node) -> Option<bool> {
 }
 
 impl Session<'_> {
-    /// Warns if the existing row that an upsert is about to update is soft-deleted, or spells the
-    /// key differently.
+    /// Warns if the existing row that an upsert is about to update spells the key differently.
     pub(super) fn warn_of_match(&self, upsert: &Upsert, found: &Fetched, row: usize) {
         let shape = upsert.shape;
-        if let Some(column) = shape.deleted {
-            self.warn_if_restored(upsert, found, row, column);
-        }
-
         if !self.builder.can.ignores_case || shape.table().collation.is_some() {
             return;
         }
@@ -90,38 +91,6 @@ impl Session<'_> {
                     shape.columns()[at].name
                 ));
             }
-        }
-    }
-
-    /// Warns if an upsert restores a row unasked. The result's column `at` has the row's old mark.
-    pub(super) fn warn_if_restored(&self, upsert: &Upsert, found: &Fetched, row: usize, at: usize) {
-        if !upsert.restores_unasked {
-            return;
-        }
-        let Some((position, live)) = upsert.shape.live() else { return };
-        let column = &upsert.shape.columns()[position];
-
-        let differs_from = |number: u32| {
-            if column.is_text() {
-                found.read::<String>(row, at).is_ok_and(|mark| mark != number.to_string())
-            } else {
-                found.read::<bool>(row, at).is_ok_and(|mark| mark != (number == 1))
-            }
-        };
-        let is_null = found.0.is_null(row, at);
-        let was_deleted = match live {
-            Live::Null => !is_null,
-            Live::NullOrZero => !is_null && differs_from(0),
-            Live::Number(number) => is_null || differs_from(number),
-        };
-        if was_deleted {
-            warn_once(format!(
-                "an upsert restored a soft-deleted row of `{}`, with its old key and values; set \
-                 `{}` in the upsert if that is meant, or else use a partial unique index that \
-                 excludes deleted rows",
-                self.builder.table(upsert.shape),
-                column.name
-            ));
         }
     }
 }

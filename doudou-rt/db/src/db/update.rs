@@ -14,7 +14,7 @@ use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
-use super::unintended::warn_if_widened;
+use super::unintended::refuse_widened;
 use crate::driver::{Access, Event, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
@@ -129,6 +129,9 @@ impl<S: Tenancy> Db<S> {
     ///
     /// Like [`insert_many`](Self::insert_many), it does not notice a generated value that is too
     /// large for its field.
+    ///
+    /// If an empty text or list makes the condition match every row, an update or a delete fails with
+    /// [`Error::Invalid`]. To reach all rows, pass [`Condition::every_row`].
     ///
     /// ```
     /// # use doudou_db::*;
@@ -304,7 +307,7 @@ impl Db {
         changes: Option<Changes>,
     ) -> Result<u64> {
         warn_if_unindexed(&self.0.shared.options, &rows);
-        warn_if_widened(operation, &rows);
+        refuse_widened(operation, &rows)?;
         self.change_rows(operation, rows, changes).await
     }
 }

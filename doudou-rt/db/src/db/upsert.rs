@@ -53,8 +53,6 @@ pub(super) struct Upsert {
     pub(super) is_partial: bool,
     /// Whether the index has an expression or a generated column.
     is_computed: bool,
-    /// Whether it would restore a soft-deleted row, although its caller doesn't set the mark.
-    pub(super) restores_unasked: bool,
     /// The columns of the index, and the row's values in them.
     pub(super) columns: Vec<usize>,
     pub(super) values: Vec<Bound>,
@@ -68,14 +66,19 @@ impl<S: Tenancy> Db<S> {
     /// Inserts a row, or updates the existing row that has the same values in the unique index
     /// `index`. Returns the stored row.
     ///
-    /// An update sets the given columns except the primary key, and restores a soft-deleted row.
-    /// That logs a warning, unless the row sets the `#[dd(deleted)]` column itself.
+    /// An update sets the given columns except the primary key.
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
     ///
     /// It does not report whether it inserted or updated, and takes no condition for the update.
     /// For either purpose, call [`insert_or_ignore`](Self::insert_or_ignore), and then
     /// [`update_where`](Self::update_where) if that returns `None`.
+    ///
+    /// # Soft-deleted rows
+    ///
+    /// A soft-deleted row with the values is [`Error::Duplicate`], so that no new row inherits its id
+    /// and its old values. The upsert restores it instead if it sets the `#[dd(deleted)]` column, or
+    /// every column but the keys and the automatic timestamps.
     ///
     /// # Indexes
     ///
@@ -252,17 +255,30 @@ impl Session<'_> {
         let is_computed = !matches!(computed, Node::Absent);
 
         let is_whole_row = matches!(update, Update::WholeRow);
-        let is_updated = |at: usize| {
-            let identifies_row = tenant == Some(at)
+        let identifies_row = |at: usize| {
+            tenant == Some(at)
                 || plain.iter().any(|(column, _)| *column == at)
-                || shape.key().contains(&at);
+                || shape.key().contains(&at)
+        };
+        let is_updated = |at: usize| {
             let is_left_to_database = is_whole_row && layout.columns[at].is_maintained();
-            !identifies_row && !is_left_to_database
+            !identifies_row(at) && !is_left_to_database
         };
         let mut changes = match update {
             Update::With(changes) => changes,
             _ => Changes(row.0.iter().filter(|(at, _)| is_updated(*at)).cloned().collect()),
         };
+
+        let may_restore = shape.deleted.is_none_or(|mark| {
+            let is_replaced = |at: usize| {
+                identifies_row(at)
+                    || changes.get(at).is_some_and(|change| !change.reads_row())
+                    || shape.markers().any(|marker| marker.column == at)
+                    || layout.columns[at].is_automatic()
+            };
+            changes.get(mark).or(row.get(mark)).is_some()
+                || (0..layout.columns.len()).all(is_replaced)
+        });
 
         let mut node = computed;
         if declared.nulls_not_distinct {
@@ -279,13 +295,12 @@ impl Session<'_> {
             node = node.combine(BinOper::And, Node::Declared(sql));
         }
         let is_partial = condition.is_some();
-        let among = Rows { with_deleted: !is_among_live_rows, ..Rows::new(shape, node) };
+        let among =
+            Rows { with_deleted: may_restore && !is_among_live_rows, ..Rows::new(shape, node) };
 
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = plain.into_iter().map(stored).unzip();
 
-        let restores_unasked =
-            shape.deleted.is_some_and(|at| changes.get(at).is_none() && row.get(at).is_none());
         if among.with_deleted {
             restore(shape, &row, &mut changes);
         }
@@ -295,7 +310,6 @@ impl Session<'_> {
             among,
             is_partial,
             is_computed,
-            restores_unasked,
             columns,
             values,
             row,

@@ -18,6 +18,7 @@ use super::physical::{
 };
 use super::pool::{Place, Pool};
 use super::running::{self, Running};
+use super::snapshot::{Snapshot, Usage};
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::{Effect, Statement};
@@ -43,6 +44,8 @@ pub(crate) struct Connection {
     has_tracked_write: bool,
     /// Whether the server refuses all writes, so that no statement can have an unknown effect.
     pub(crate) is_read_only: bool,
+    /// That of the open transaction, if it [keeps one](PhysicalConnection::keeps_snapshot).
+    pub(crate) snapshot: Option<Snapshot>,
     /// The functions to call if the open transaction commits.
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
 }
@@ -137,6 +140,7 @@ impl Connection {
             tracks_writes: false,
             has_tracked_write: false,
             is_read_only: false,
+            snapshot: None,
             after_commit: Vec::new(),
         }
     }
@@ -286,6 +290,10 @@ impl Connection {
             Ticket::update(Ticket::add_effect);
         }
 
+        if let Some(snapshot) = &mut self.snapshot {
+            snapshot.note(Usage::of(&statement), statement.text.as_str());
+        }
+
         let writes = statement.effect == Effect::Lasting;
         let kind = if writes { WorkKind::Write } else { WorkKind::Other };
         let result = if self.should_keep(!writes) {
@@ -333,6 +341,9 @@ impl Connection {
         let needs_bookmark =
             self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text, syntax));
 
+        if let Some(snapshot) = &mut self.snapshot {
+            snapshot.note(Usage::of_sql(&script.text, syntax, script.is_own), &script.text);
+        }
         self.has_state |= has_state;
         if !is_pure {
             Ticket::update(Ticket::add_effect);
@@ -424,9 +435,13 @@ impl Connection {
         }
         self.depth = depth;
 
+        if matches!(step, Step::Begin(_)) && self.physical()?.keeps_snapshot() {
+            self.snapshot = Some(Snapshot { uses_session: self.has_state, ..Snapshot::default() });
+        }
         if depth > 0 {
             return Ok(());
         }
+        self.snapshot = None;
         if step == Step::Commit {
             for call in self.after_commit.drain(..) {
                 call();
@@ -449,6 +464,16 @@ impl Connection {
         self.control(step, self.depth + 1).await
     }
 
+    /// See [`PhysicalConnection::begin_anew`].
+    pub(crate) async fn begin_anew(&mut self) -> Result<()> {
+        let depth = self.depth;
+        self.attempt(WorkKind::Other, |physical| physical.begin_anew(depth)).await?;
+        if let Some(snapshot) = &mut self.snapshot {
+            *snapshot = Snapshot { uses_session: snapshot.uses_session, ..Snapshot::default() };
+        }
+        Ok(())
+    }
+
     /// Prepares for statements of other code. The next [`Self::roll_back`] takes it back.
     pub(crate) async fn lend(&mut self) -> Result<()> {
         if !self.physical()?.keeps_session() {
@@ -467,6 +492,9 @@ impl Connection {
 
         Ticket::update(Ticket::add_effect);
         Ticket::update(Ticket::pin_connection);
+        if let Some(snapshot) = &mut self.snapshot {
+            snapshot.note(Usage::UNKNOWN, "");
+        }
         self.is_lent = true;
         self.has_state = true;
         Ok(())

@@ -78,6 +78,21 @@ pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) 
     Error::Duplicate(Index { table: shape.name(), name })
 }
 
+/// Returns the error for a server's refusal of a value. `reason` is that of a
+/// [`Misfit`](crate::error::Misfit), which the error has if the statement's table has the `column`.
+pub(crate) fn misfit(
+    message: &str,
+    shape: Option<&'static Shape>,
+    column: Option<&str>,
+    reason: &str,
+) -> Error {
+    let found = shape.zip(column).and_then(|(shape, name)| Some((shape, shape.position(name)?)));
+    match found {
+        Some((shape, at)) => Error::misfit(message.to_owned(), shape.field_name(at), reason),
+        None => Error::invalid(message),
+    }
+}
+
 /// Whether `index` is unique, and `name` is its generated name or its list of columns from before
 /// their renames.
 fn was_named(shape: &Shape, index: &declared::Index, name: &str) -> bool {
@@ -94,12 +109,13 @@ pub fn warn_once(text: impl AsRef<str>) {
     }
 }
 
-/// Warns that raw SQL on the pool has left state in a session. `subject` must contain no value.
-pub(crate) fn warn_of_session(subject: &str) {
-    warn_once(format!(
-        "`{subject:.100}` changed one session of the pool, which any later operation may get; run \
-         it and the statements that need it on one `Db::connection`"
-    ));
+/// Returns the error for raw SQL on the pool that only one of its sessions would remember.
+/// `subject` must contain no value.
+pub(crate) fn needs_connection(subject: &str) -> Error {
+    Error::Unsupported(format!(
+        "`{subject:.100}` would change one session of the pool, which any later operation may get; \
+         run it and the statements that need it on one `Db::connection`"
+    ))
 }
 
 /// Interns a name for the life of the process. The schema limits the number of names.

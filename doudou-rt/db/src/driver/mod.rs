@@ -16,6 +16,7 @@ pub(crate) mod replicas;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod role;
 mod running;
+pub(crate) mod snapshot;
 
 pub(crate) use connection::Connection;
 pub(crate) use physical::{

@@ -196,8 +196,22 @@ pub(crate) trait PhysicalConnection: Any + Send {
         false
     }
 
-    /// Notes a query of the program in the open transaction, which may lock rows.
-    fn note_query(&mut self, _query: &Statement) {}
+    /// Returns whether all plain reads of the open transaction share the snapshot of the first,
+    /// although the program has stated no isolation level.
+    fn keeps_snapshot(&self) -> bool {
+        false
+    }
+
+    /// Replaces a transaction that [keeps a snapshot](Self::keeps_snapshot) and has only read by a
+    /// new one, with the savepoints of this transaction depth.
+    fn begin_anew(&mut self, _depth: usize) -> Attempt<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Notes a query of the program in the open transaction. Fails if its lock wouldn't hold.
+    fn note_query(&mut self, _query: &Statement) -> Result<()> {
+        Ok(())
+    }
 
     /// Returns whether [`PhysicalConnection::refresh`] is due.
     fn is_outdated(&self) -> bool {

@@ -14,7 +14,6 @@ use super::filter::Filter;
 use super::operand::{Assign, Maybe, Now, Operand};
 use super::order::Order;
 use super::presence::Presence;
-use crate::driver::errors::warn_once;
 use crate::sql::tree::{Cases, Change, Function, Node, Relation, Right, Step, Term};
 use crate::table::Table;
 use crate::value::{Field, Number, Value as _};
@@ -202,20 +201,6 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
         V: Field,
     {
         Column::new(self.position())
-    }
-
-    /// Warns that rows are omitted with their soft-deleted parent.
-    pub(crate) fn warn_of_omission(self) {
-        if R::shape().deleted.is_some() {
-            let table = T::shape();
-            warn_once(format!(
-                "rows of `{}` are left out when their `{}` is soft-deleted; to keep them, call \
-                 `or_none()` on the column `{}`, or use `with_deleted()`",
-                table.name(),
-                R::shape().name(),
-                table.columns()[self.position()].name
-            ));
-        }
     }
 
     pub(crate) const fn to_parent(self) -> Step {

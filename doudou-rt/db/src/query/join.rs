@@ -39,7 +39,6 @@ impl<T, Row> Query<T, Row> {
         start: Start,
     ) -> Query<T, New> {
         let continues = start == Start::LastJoin;
-        let with_deleted = self.0.rows.with_deleted;
         self.reshape(|projection| {
             let mut joins = match projection {
                 Projection::Joined(joins) => joins,
@@ -47,9 +46,6 @@ impl<T, Row> Query<T, Row> {
             };
             // After an outer join, an inner one would drop the rows that the outer one has kept.
             let outer = V::NULLABLE || continues && joins.last().is_some_and(|last| last.outer);
-            if !outer && !with_deleted {
-                column.warn_of_omission();
-            }
             joins.push(Join { continues, relation: column.relation(), outer });
             Projection::Joined(joins)
         })
@@ -59,8 +55,8 @@ impl<T, Row> Query<T, Row> {
 impl<T: Table> Query<T> {
     /// Returns each row together with the row that `column` refers to.
     ///
-    /// A nullable column yields an `Option`. A soft-deleted target counts as missing: it is `None`
-    /// for a nullable column, and omits the pair otherwise. [`Column::or_none`] keeps it.
+    /// A nullable column yields an `Option`, which is `None` for a soft-deleted target. For any other
+    /// column, the query must [say what becomes of such a row](crate::parent#soft-deleted-parents).
     pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
         self.joining(column, Start::QueryTable)
     }

@@ -158,10 +158,18 @@ impl<T, R> Query<T, R> {
 
     /// Locks the rows against other writers until the transaction ends.
     ///
-    /// Outside a transaction it holds no lock, and logs a warning.
+    /// Later reads see all that was committed before the lock was granted; see
+    /// [the rules for MySQL](crate::Transaction#mysql-and-mariadb). Outside a transaction, the query
+    /// fails with `Error::Unsupported`.
     pub fn for_update(mut self) -> Self {
         self.0.for_update = true;
         self
+    }
+
+    /// Reads the current version of the rows in a transaction, and leaves its snapshot alone.
+    #[doc(hidden)]
+    pub fn latest(self) -> Self {
+        Self(self.0.locked(), PhantomData)
     }
 
     /// Like [`for_update`](Self::for_update), but omits the rows that another transaction has

@@ -293,6 +293,7 @@ pub(crate) struct Statement {
     /// For an insert that locks a conflicting row: the index to report as violated.
     pub(crate) conflict: Option<Index>,
     pub(crate) effect: Effect,
+    pub(crate) reads: Reads,
     pub(crate) settings: Settings,
     /// Whether other statements can do its work. If the database refuses it, the error is
     /// `Unsupported`, and its transaction can continue.
@@ -314,6 +315,27 @@ pub(crate) enum Effect {
     Passing,
 }
 
+/// The way in which a query reads rows. The default is that of a statement which is no query.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Reads {
+    /// Whether it reads some rows without locking them.
+    pub(crate) is_plain: bool,
+    pub(crate) lock: Lock,
+    /// Whether it may call a stored function.
+    pub(crate) may_call: bool,
+}
+
+/// The lock that a query takes on its rows.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Lock {
+    #[default]
+    None,
+    /// The program's `for_update`.
+    ForUpdate,
+    /// A shared lock, or one that doudou takes for its own work.
+    Other,
+}
+
 impl Statement {
     pub(super) fn new(shape: &'static Shape, text: SqlStr, values: Vec<Value>) -> Self {
         Self {
@@ -322,6 +344,7 @@ impl Statement {
             shape,
             conflict: None,
             effect: Effect::Lasting,
+            reads: Reads::default(),
             settings: Settings::new(),
             is_tentative: false,
             has_raw_arguments: false,

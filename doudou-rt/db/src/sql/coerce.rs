@@ -5,7 +5,7 @@
 use chrono::{Datelike as _, NaiveDateTime, Timelike as _};
 
 use super::decimal;
-use crate::table::Type;
+use crate::table::{Column, Type};
 use crate::value::Bound;
 
 const MISFIT: &str =
@@ -100,11 +100,30 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
     })
 }
 
-/// Converts a value for an integer column. A fraction is rounded only if it is stored. Otherwise it
-/// stays a decimal, and so does a number that exceeds `i128`.
+/// Like [`coerce`], for a value that `column` stores as `ty`. A decimal is rounded only if the program
+/// has chosen the column's scale.
+pub(crate) fn coerce_stored(value: Bound, column: &Column, ty: &Type) -> Result<Bound, String> {
+    if let (Bound::Decimal(text), Type::Decimal { scale, .. }) = (&value, ty)
+        && !column.may_round
+        && decimal::scale(text) > usize::from(*scale)
+    {
+        return Err(format!(
+            "it has more than {scale} decimal places; round it, or state the column's `type`"
+        ));
+    }
+    coerce(value, Some(ty), Purpose::Store)
+}
+
+/// Converts a value for an integer column. A number with a fraction is rounded only if it is stored.
+/// Otherwise it stays a decimal, and so does a number that exceeds `i128`.
 fn to_integer(value: Bound, purpose: Purpose) -> Result<Bound, String> {
+    let is_text = matches!(value, Bound::Text(_));
     let text = number_text(value)?;
     let rounded = decimal::rescale(&text, 0).ok_or("it is not a number")?;
+    // A text is a name rather than an amount, and rounded it would name another row.
+    if is_text && purpose == Purpose::Store && decimal::scale(&text) > 0 {
+        return Err("it is not a whole number".into());
+    }
     Ok(match rounded.parse::<i128>() {
         Ok(number) if purpose == Purpose::Store || decimal::scale(&text) == 0 => {
             Bound::Integer(number)

@@ -16,6 +16,7 @@ mod having;
 mod indexed;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod mergeable;
+mod omission;
 pub(crate) mod phrase;
 mod related;
 mod scope;
@@ -34,7 +35,7 @@ mod write;
 
 pub(crate) use arithmetic::Scaled;
 pub use builder::Sql;
-pub(crate) use builder::{Builder, Effect, Layout, Statement};
+pub(crate) use builder::{Builder, Effect, Layout, Lock, Reads, Statement};
 pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use confine::OTHER_TENANT;
@@ -43,6 +44,7 @@ pub(crate) use dialect::{
     Capabilities, Conversion, Dialect, Equality, Form, fill, write_query, write_window,
 };
 pub(crate) use formula::{Computation, Formula, Input};
+pub(crate) use omission::Omission;
 pub(crate) use search::{Found, Lookup, Search, Template};
 pub(crate) use tenant::{Reach, Settings, TenantTables, Use, View};
 pub(crate) use widths::NarrowColumns;

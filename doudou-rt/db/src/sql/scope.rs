@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sea_query::{BinOper, DynIden, Expr, Func, Value};
 
 use super::builder::{Builder, Layout};
-use super::coerce::{Purpose, coerce};
+use super::coerce::{Purpose, coerce, coerce_stored};
 use super::dialect::{Conversion, Dialect, fill};
 use super::tree::{Cases, Change, Function, Term};
 use crate::error::{Error, Result};
@@ -46,9 +46,9 @@ impl Builder {
         if matches!(value, Bound::Uuid(_)) {
             return value.clone();
         }
-        let ty = Some(&layout.forms[column].stored);
-        let local = value.clone().in_zone(self.dialect.zone(ty));
-        coerce(local, ty, Purpose::Store).unwrap_or_else(|_| value.clone())
+        let ty = &layout.forms[column].stored;
+        let local = value.clone().in_zone(self.dialect.zone(Some(ty)));
+        coerce_stored(local, &layout.columns[column], ty).unwrap_or_else(|_| value.clone())
     }
 
     /// Fails if the field of a column could not read this value.
@@ -59,8 +59,9 @@ impl Builder {
 
 /// Returns the error for an invalid value, which names its column if there is one.
 pub(super) fn invalid(column: Option<&Column>, reason: &str) -> Error {
-    let place = column.map(|column| format!(" for the column `{}`", column.name));
-    Error::invalid(format!("invalid value{}: {reason}", place.unwrap_or_default()))
+    let Some(column) = column else { return Error::invalid(format!("invalid value: {reason}")) };
+    let message = format!("invalid value for the column `{}`: {reason}", column.name);
+    Error::misfit(message, column.field_name, reason)
 }
 
 impl Column {
@@ -312,7 +313,7 @@ impl Scope<'_> {
         }
 
         let value = value.in_zone(self.dialect.zone(Some(ty)));
-        let value = coerce(value, Some(ty), Purpose::Store).map_err(failed)?;
+        let value = coerce_stored(value, column, ty).map_err(failed)?;
         let native = native_content(&value, ty).map_err(failed)?;
         let value = self.dialect.encode(value, Some(ty), Purpose::Store).map_err(failed)?;
 
@@ -410,13 +411,16 @@ impl Scope<'_> {
             return Err(failed("a column of this type cannot be increased; use `set`".into()));
         }
 
-        let (ty, purpose) = if form.stored.is_string() {
-            (&form.compared, Purpose::Compare)
+        let (ty, purpose, amount) = if form.stored.is_string() {
+            (
+                &form.compared,
+                Purpose::Compare,
+                coerce(amount, Some(&form.compared), Purpose::Compare),
+            )
         } else {
-            (&form.stored, Purpose::Store)
+            (&form.stored, Purpose::Store, coerce_stored(amount, definition, &form.stored))
         };
-        let amount = coerce(amount, Some(ty), purpose)
-            .and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));
+        let amount = amount.and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));
         let amount = self.dialect.operand(amount.map_err(failed)?, ty);
 
         let is_native = form.stored == definition.ty && !form.stored.is_string();

@@ -3,11 +3,12 @@
 use doudou_model::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
 use sea_query::{BinOper, Expr, ExprTrait as _, LockType, Query, QueryStatement, SelectStatement};
 
-use super::builder::{Builder, Effect, Statement, Writer};
+use super::builder::{Builder, Effect, Lock, Reads, Statement, Writer};
 use super::cache::Outline;
 use super::dialect::fill;
 use super::folded::sort_name;
 use super::formula::formula_name;
+use super::omission::check_joins;
 use super::scope::Scope;
 use super::tree::{Change, Function, Node, Projection, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
@@ -279,6 +280,7 @@ impl Builder {
             Projection::Joined(joins) => &joins[..],
             _ => &[],
         };
+        check_joins(&select.rows, joins)?;
         let qualifier = if joins.is_empty() { None } else { Some(table.clone().into()) };
         let mut scope = self.scope(shape, qualifier).computing(&select.formulas)?;
         let lock = if self.locks_apart(select) { Some(LockType::Update) } else { None };
@@ -473,10 +475,20 @@ fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
     Err(Error::Unsupported(message.into()))
 }
 
-/// Marks a query's statement as one that only reads, and notes whether it may take locks.
+/// Marks a query's statement as one that only reads, and notes how it does that.
 pub(super) fn reading(statement: Statement, select: &Select) -> Statement {
-    let may_lock = select.for_update || select.may_call();
-    Statement { effect: if may_lock { Effect::Locking } else { Effect::None }, ..statement }
+    let lock = if select.for_update && !select.keeps_keys {
+        Lock::ForUpdate
+    } else if select.for_update || select.for_share {
+        Lock::Other
+    } else {
+        Lock::None
+    };
+    // The lock of a query doesn't extend to its subqueries.
+    let is_plain = lock == Lock::None || select.has_subquery();
+    let may_call = select.may_call();
+    let effect = if select.for_update || may_call { Effect::Locking } else { Effect::None };
+    Statement { effect, reads: Reads { is_plain, lock, may_call }, ..statement }
 }
 
 /// Returns the arguments of `LIMIT` and `OFFSET`.

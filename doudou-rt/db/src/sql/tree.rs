@@ -186,6 +186,23 @@ impl Node {
         }
     }
 
+    fn has_subquery(&self) -> bool {
+        let is_query = |right: &Right| matches!(right, Right::Query(_));
+        match self {
+            Self::InQuery(..) | Self::Has(..) => true,
+            Self::Raw(sql, _) => {
+                let mut words =
+                    sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+                words.any(|word| word.eq_ignore_ascii_case("select"))
+            }
+            Self::Compare(_, _, right) => is_query(right),
+            Self::In(_, values) => values.iter().any(is_query),
+            Self::Not(node) | Self::With(_, node) => node.has_subquery(),
+            Self::List(_, nodes) => nodes.iter().any(Self::has_subquery),
+            _ => false,
+        }
+    }
+
     /// Returns whether a subquery reads a table with the name of this one.
     fn reads(&self, shape: &Shape) -> bool {
         let of_right =
@@ -510,6 +527,11 @@ impl Select {
     /// See [`Node::may_call`].
     pub(crate) fn may_call(&self) -> bool {
         !self.formulas.is_empty() || self.rows.node.may_call()
+    }
+
+    /// Whether its condition or a sort key has a subquery.
+    pub(crate) fn has_subquery(&self) -> bool {
+        self.rows.node.has_subquery() || self.sorts.iter().any(|sort| !sort.path.is_empty())
     }
 
     /// Locks the rows as an update of their other columns would.

@@ -2,6 +2,7 @@
 
 use doudou_model::declared::{self, Auto};
 
+use super::Shape;
 use crate::value::{FieldKind, FieldType};
 
 /// The values that a column holds, in terms of no particular database.
@@ -109,6 +110,10 @@ pub(crate) struct Column {
     pub(crate) name: String,
     pub(crate) ty: Type,
     pub(crate) field: FieldType,
+    /// See [`Shape::field_name`].
+    pub(crate) field_name: Option<&'static str>,
+    /// Whether the program has chosen its type, and with it the digits that a decimal keeps.
+    pub(crate) may_round: bool,
     pub(crate) is_nullable: bool,
     pub(crate) is_auto: bool,
     /// Whether it is an `auto` column that no write may set.
@@ -128,18 +133,23 @@ pub(crate) struct Column {
 }
 
 impl Column {
+    /// Describes the column at a position of a table.
     pub(super) fn new(
-        declared: &declared::Column,
+        shape: &'static Shape,
+        at: usize,
         definition: Definition,
-        field: FieldType,
         is_indexed: bool,
     ) -> Self {
+        let declared = &shape.columns()[at];
+        let field = *shape.field(at);
         let is_exact = !field.is_converted && !definition.is_unchecked;
         Self {
             name: declared.name.clone(),
             is_always_readable: is_exact && reads_all(field.kind, &definition.ty),
             ty: definition.ty,
             field,
+            field_name: shape.field_name(at),
+            may_round: declared.sql_type.is_some() || !shape.table().has_wide_columns(),
             is_nullable: definition.is_nullable,
             is_auto: definition.is_auto,
             is_assigned: declared.auto == Some(Auto::Always),
@@ -158,6 +168,8 @@ impl Column {
             name: "computed".to_owned(),
             ty,
             field,
+            field_name: None,
+            may_round: true,
             is_nullable: true,
             is_auto: false,
             is_assigned: false,
@@ -174,6 +186,13 @@ impl Column {
     /// Whether the update of a whole row leaves the column to the database.
     pub(crate) fn is_maintained(&self) -> bool {
         self.is_touched || self.is_generated || self.is_assigned
+    }
+
+    /// Whether the database gives it its values: it is generated, an id, or an automatic timestamp.
+    pub(crate) fn is_automatic(&self) -> bool {
+        let is_timestamp = matches!(self.ty, Type::Date | Type::DateTime { .. })
+            && matches!(self.default, Some(Initial::Computed | Initial::Now));
+        self.is_maintained() || self.is_auto || is_timestamp
     }
 
     /// Returns the texts of an enum in declaration order.

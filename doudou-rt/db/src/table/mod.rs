@@ -1,6 +1,7 @@
 //! The description of tables that generated code provides.
 
 mod column;
+mod field_names;
 mod marks;
 
 use std::fmt;
@@ -14,6 +15,7 @@ use crate::value::{Bound, FieldType, Read};
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 pub(crate) use column::stated_charset;
 pub(crate) use column::{Column, Definition, Initial, Type};
+pub use field_names::fields_of_index;
 pub use marks::{Live, Mark, Marker};
 
 /// A struct that is a table row. `doudou_ddl::compile` implements it; do not implement it by hand.
@@ -132,6 +134,8 @@ pub struct Shape {
     pub(crate) local_time: Option<fn() -> chrono::NaiveDateTime>,
     pub(crate) domain: &'static Tables,
     fields: &'static [FieldType],
+    /// The positions and names of the fields that aren't named like their columns.
+    field_names: &'static [(usize, &'static str)],
     /// Computed on first use, because a shape is created in a constant.
     details: OnceLock<Details>,
 }
@@ -175,6 +179,7 @@ impl Shape {
             local_time: None,
             domain,
             fields,
+            field_names: &[],
             details: OnceLock::new(),
         }
     }
@@ -188,6 +193,12 @@ impl Shape {
     #[must_use]
     pub const fn with_markers(mut self, markers: &'static [Marker]) -> Self {
         self.stated_markers = markers;
+        self
+    }
+
+    #[must_use]
+    pub const fn with_field_names(mut self, names: &'static [(usize, &'static str)]) -> Self {
+        self.field_names = names;
         self
     }
 
@@ -256,14 +267,14 @@ impl Shape {
     }
 
     /// Pairs the columns that a database gives the table with their fields.
-    pub(crate) fn typed(&self, definitions: Vec<Definition>) -> Vec<Column> {
+    pub(crate) fn typed(&'static self, definitions: Vec<Definition>) -> Vec<Column> {
+        self.note_use();
         let indexed: Vec<&str> = self.indexes().flat_map(Index::columns).collect();
 
         let mut columns = Vec::with_capacity(definitions.len());
-        for ((column, definition), field) in self.columns().iter().zip(definitions).zip(self.fields)
-        {
-            let is_indexed = indexed.contains(&column.name.as_str());
-            columns.push(Column::new(column, definition, *field, is_indexed));
+        for (at, definition) in definitions.into_iter().enumerate().take(self.fields.len()) {
+            let is_indexed = indexed.contains(&self.columns()[at].name.as_str());
+            columns.push(Column::new(self, at, definition, is_indexed));
         }
         columns
     }

@@ -35,7 +35,15 @@ async fn step(db: &Db, model: &mut Model, random: &mut StdRng) {
     let live = model.get(&id).is_some_and(|row| row.live);
     let (result, expected) = match random.random_range(0..8) {
         0 | 1 => (db.insert(new).await, (free && owner.is_none()).then_some(id)),
-        2 | 3 => (db.upsert(new, user::unique::NAME_IDX).await, owner.or(free.then_some(id))),
+        2 => {
+            let restoring = new.with(user::DELETED_AT.set(None));
+            (db.upsert(restoring, user::unique::NAME_IDX).await, owner.or(free.then_some(id)))
+        }
+        3 => {
+            let stored = owner.or(free.then_some(id));
+            let unless_deleted = stored.filter(|id| model.get(id).is_none_or(|row| row.live));
+            (db.upsert(new, user::unique::NAME_IDX).await, unless_deleted)
+        }
         4 => (db.patch(id, sets).await, (live && owner.unwrap_or(id) == id).then_some(id)),
         5 => {
             model.entry(id).and_modify(|row| row.live = false);

@@ -180,7 +180,7 @@ async fn relations(db: Db) {
     assert_eq!(db.delete_where(team::PARENT_ID.has(team::NAME.eq("Core"))).await.unwrap(), 1);
 
     let row = db.insert(r#match::New { user_id: 1, order: "a".into() }).await.unwrap();
-    let with_user = || r#match::all().join(r#match::USER_ID);
+    let with_user = || r#match::USER_ID.has(user::all()).join(r#match::USER_ID);
     assert_eq!(db.list(with_user()).await.unwrap(), [(row, ada)]);
     db.delete::<User>(1).await.unwrap();
     assert_eq!(db.count(with_user()).await.unwrap(), 0);

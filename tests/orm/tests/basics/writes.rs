@@ -73,7 +73,9 @@ async fn workers_skip_locked_rows(pool: Db) {
 
 async fn many_rows_are_upserted_as_one_by_one(db: Db) {
     let index = user::unique::NAME_IDX;
-    let scored = |(name, score): (&str, i32)| named(name).with(SCORE.set(score));
+    let scored = |(name, score): (&str, i32)| {
+        named(name).with([SCORE.set(score), user::DELETED_AT.set(None)])
+    };
     db.insert_many(["a", "b", "c"].map(named)).await.unwrap();
     db.delete_where(NAME.eq("c")).await.unwrap();
     let rows = [("d", 1), ("c", 2), ("a", 3), ("e", 4), ("d", 5)];

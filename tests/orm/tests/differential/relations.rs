@@ -255,25 +255,26 @@ async fn orders(db: &Db, model: &Model) {
 
 /// Checks a join of each city with its twin, the twin's country and its own country.
 async fn joins(db: &Db, model: &Model) {
-    let query = city::all().join(city::TWIN_ID).then_join(city::COUNTRY).and_join(city::COUNTRY);
+    let in_country = city::COUNTRY.has(country::all());
+    let query = in_country.join(city::TWIN_ID).then_join(city::COUNTRY).and_join(city::COUNTRY);
 
     let mut expected = Vec::new();
     for city in model.cities() {
-        // The country is required, so a city whose country is deleted is left out.
         let Some(country) = model.country(city) else { continue };
         let twin = model.twin(city);
         let country_of_twin = twin.as_ref().and_then(|twin| model.country(twin));
         expected.push((city.clone(), twin, country_of_twin, country));
     }
 
-    assert_eq!(db.list(query.for_update()).await.unwrap(), expected);
+    let locked = db.transaction(async |db| db.list(query.for_update()).await);
+    assert_eq!(locked.await.unwrap(), expected);
 }
 
 /// Checks loading the relations of given rows, which include soft-deleted ones.
 async fn loads(db: &Db, model: &Model, least: i32) {
     let is_large = |size: Option<i32>| size >= Some(least);
     let relations = (
-        parent(city::COUNTRY).with(CITIES.count()),
+        parent(city::COUNTRY.or_none()).with(CITIES.count()),
         parent(city::TWIN_ID).with(RIVERS),
         parent(city::COUNTRY).filter(country::RANK.ge(least)).select(country::CODE),
         RIVERS.sort(river::SIZE.desc()).select(river::ID),
@@ -284,11 +285,11 @@ async fn loads(db: &Db, model: &Model, least: i32) {
 
     let mut expected = Vec::new();
     for city in &cities {
-        // The country is required, so a city whose country is deleted is left out.
-        let Some(country) = model.country(city) else { continue };
+        let country = model.country(city);
         let cities_in_country = model.ids(|other| other.country == city.country).len() as u64;
         let twin_with_rivers = model.twin(city).map(|twin| (twin.clone(), model.rivers(&twin)));
-        let code_if_large = if is_large(country.rank) { Some(country.code.clone()) } else { None };
+        let code_if_large =
+            country.clone().filter(|country| is_large(country.rank)).map(|country| country.code);
 
         let mut rivers = model.rivers(city);
         rivers.sort_by_key(|river| Reverse((river.size, river.id)));
@@ -298,7 +299,7 @@ async fn loads(db: &Db, model: &Model, least: i32) {
 
         expected.push((
             city.clone(),
-            (country, cities_in_country),
+            country.map(|country| (country, cities_in_country)),
             twin_with_rivers,
             code_if_large,
             river_ids,
@@ -328,7 +329,7 @@ async fn lists(db: &Db, least: i32) {
     let banks = || children(bank::CITY_ID);
     let relations = || {
         (
-            parent(city::COUNTRY).with(CITIES.count()),
+            parent(city::COUNTRY.or_none()).with(CITIES.count()),
             parent(city::TWIN_ID),
             parent(city::TWIN_ID).with_deleted().select(city::SIZE),
             banks().count(),
@@ -345,21 +346,25 @@ async fn lists(db: &Db, least: i32) {
         large().or(RIVERS.any(river::SIZE.ge(least))).sort(city::SIZE.asc()),
         city::all().sort([by_rank, count().desc().of_children(city::TWIN_ID)]),
         city::all().sort([by_rank.reverse(), city::COUNTRY.upper().asc()]),
-        city::all().for_update(),
     ];
     for query in queries {
         windows(db, query, relations).await;
     }
+    let locked = db.transaction(async |db| {
+        windows(&db, city::all().for_update(), relations).await;
+        Ok::<_, doudou_db::Error>(())
+    });
+    locked.await.unwrap();
 
-    // The key of this table has two columns, and the parent needs a parent of its own.
+    // The key of this table has two columns, and the parent has a parent of its own.
     let relations = || {
-        let city = parent(bank::CITY_ID).with_deleted().with(parent(city::COUNTRY));
-        (city, parent(bank::RIVER_ID).select(river::SIZE))
+        let city = parent(bank::CITY_ID).with_deleted().with(parent(city::COUNTRY.or_none()));
+        (city, parent(bank::RIVER_ID.or_none()).select(river::SIZE))
     };
     windows(db, bank::all().sort(bank::RIVER_ID.desc()), relations).await;
 }
 
-/// An offset and a limit count only the rows that have their required parents.
+/// Compares the whole list, and some parts of it.
 async fn windows<L: Load<Row: PartialEq + Debug>>(
     db: &Db,
     query: Query<L::Table>,

@@ -111,7 +111,7 @@ async fn a_key_may_be_spelled_as_its_collation_allows() {
         let spellings =
             if db.backend() == Backend::Postgres { ["de"; 4] } else { ["DE", "de", "De", "DE"] };
         let cities = add_cities(&db, &spellings).await;
-        let relation = parent(city::COUNTRY).with(children(city::COUNTRY).count());
+        let relation = parent(city::COUNTRY).with_deleted().with(children(city::COUNTRY).count());
         let loaded = db.load(cities, relation).await.unwrap();
         assert!(
             loaded
@@ -119,7 +119,12 @@ async fn a_key_may_be_spelled_as_its_collation_allows() {
                 .map(|(_, (country, cities))| (&*country.code, *cities))
                 .eq([("de", 4); 4])
         );
-        let listed = db.list_with(city::all(), parent(city::COUNTRY).select(country::CODE)).await;
+        let listed = db
+            .list_with(
+                city::COUNTRY.has(country::all()),
+                parent(city::COUNTRY).select(country::CODE),
+            )
+            .await;
         assert!(listed.unwrap().iter().map(|(_, code)| code).eq(["de"; 4]));
     }
 }
@@ -138,7 +143,7 @@ async fn a_list_reads_parents_and_indexed_counts_in_its_own_statement() {
 
     for db in databases(places_dao::TABLES).await {
         add_cities(&db, &["de"; 3]).await;
-        let two = || city::all().limit(2);
+        let two = || city::COUNTRY.has(country::all()).limit(2);
         let home = || parent(city::COUNTRY);
         let banks = || children(bank::CITY_ID);
         let folded = (
@@ -157,7 +162,8 @@ async fn a_list_reads_parents_and_indexed_counts_in_its_own_statement() {
             children(city::TWIN_ID).count(),
         );
         assert_eq!(statements(&db, two(), apart).await, 5);
-        assert_eq!(statements(&db, two().for_update(), home()).await, 2);
+        let locked = async |db| Ok::<_, Error>(statements(&db, two().for_update(), home()).await);
+        assert_eq!(db.transaction(locked).await.unwrap(), 2);
     }
 }
 
@@ -243,8 +249,10 @@ async fn queries_that_cannot_run_say_why() {
     fails!(db.list(all().sort(by_twin).select(count())), Error::Unsupported(_), "with groups");
     fails!(db.list(all().limit(1).distinct()), Error::Unsupported(_), "need `select`");
     fails!(db.list(city::ID.in_query(locked)), Error::Unsupported(_), "cannot lock");
-    db.delete_where(country::CODE.eq("de")).await.unwrap();
-    fails!(db.load_one(city, parent(city::COUNTRY)), Error::NotFound { table: "city", .. });
+    fails!(db.load_one(city.clone(), parent(city::COUNTRY)), Error::Unsupported(_), "or_none()");
+    let orphan = City { country: "xx".into(), ..city };
+    let home = parent(city::COUNTRY).with_deleted();
+    fails!(db.load_one(orphan, home), Error::NotFound { table: "city", .. });
 }
 
 #[tokio::test]

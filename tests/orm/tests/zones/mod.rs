@@ -278,7 +278,7 @@ async fn the_clock_in_a_call_or_a_variable_is_local() {
 }
 
 #[tokio::test]
-async fn sql_that_the_replaced_clock_may_harm_is_warned_of() {
+async fn sql_that_the_replaced_clock_may_harm_fails() {
     for (server, zone) in mysql_server::servers().zip(["+01:00", "+02:00", "+03:00"]) {
         let database = server.database("zones").await;
         let shifted = format!("convert_tz(now(), @@time_zone, '{zone}')");
@@ -286,19 +286,19 @@ async fn sql_that_the_replaced_clock_may_harm_is_warned_of() {
         let right = connect(&format!("{}?time_zone={zone}", database.url), &[]).await;
         assert_eq!(logged(right.execute(&select, ())).await, "");
         let db = connect(&database.url, &[("DB_TIME_ZONE", zone)]).await;
-        assert!(logged(db.execute(&select, ())).await.contains(&format!("`{shifted}` may shift")));
+        let error = db.execute(&select, ()).await.unwrap_err().to_string();
+        assert!(error.contains(&format!("`{shifted}` may shift")), "{error}");
     }
 }
 
 #[tokio::test]
-async fn another_zone_for_a_session_is_warned_of() {
-    // The warning is logged once, so one server gets it.
-    for server in mysql_server::servers().take(1) {
+async fn another_zone_for_a_session_is_refused() {
+    for server in mysql_server::servers() {
         let database = server.database("zones").await;
         let session = connect(&database.url, &[]).await.connection().await.unwrap();
-        assert_eq!(logged(session.execute("SET @time_zone = '+08:00'", ())).await, "");
-        let log = logged(session.execute("SET @@session.time_zone = '+08:00'", ())).await;
-        assert!(log.contains("`SET time_zone` changes"), "{log}");
+        session.execute("SET @time_zone = '+08:00'", ()).await.unwrap();
+        let error = session.execute("SET @@session.time_zone = '+08:00'", ()).await.unwrap_err();
+        assert!(error.to_string().contains("DB_TIME_ZONE"), "{error}");
     }
 }
 

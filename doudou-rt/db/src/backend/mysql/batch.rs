@@ -44,7 +44,9 @@ pub(super) async fn run(
         return Ok(Vec::new());
     };
 
-    let text = physical.with_right_clock(&query.merged_text(size));
+    let Ok(text) = physical.with_right_clock(&query.merged_text(size)) else {
+        return Ok(Vec::new());
+    };
     let values = query.merged_values(reads, size);
     if physical.check_size(text.as_str(), &values).is_err() {
         return Ok(Vec::new());

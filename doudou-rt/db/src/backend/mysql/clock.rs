@@ -10,7 +10,9 @@ use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::raw_sql::SYNTAX;
 use super::server::Server;
+use crate::driver::Failure;
 use crate::driver::errors::warn_once;
+use crate::error::Error;
 use crate::sql::tokens::{self, Token, is_at};
 
 const CURE: &str = "set the time in the statement or, if no `timestamp` column is shared with a \
@@ -72,19 +74,24 @@ impl Stamps {
 }
 
 impl Server {
-    /// Returns the text that must replace a query or a write, if there is one.
+    /// Returns the text that must replace a query or a write, if there is one. Fails if the statement
+    /// would shift the corrected time again.
     #[inline]
-    pub(super) fn corrected(&self, sql: &str) -> Option<String> {
-        let clock = self.clock.as_ref().filter(|clock| clock.is_wrong)?;
+    pub(super) fn corrected(&self, sql: &str) -> Result<Option<String>, Failure> {
+        let Some(clock) = self.clock.as_ref().filter(|clock| clock.is_wrong) else {
+            return Ok(None);
+        };
         if let Some(problem) = self.uncorrectable(sql) {
             let offsets = clock.offsets.join(" or ");
             warn_once(format!(
                 "{problem} the server's time zone, {offsets}, not the declared one; {CURE}"
             ));
         }
-        let Cow::Owned(corrected) = clock.correct(sql) else { return None };
-        clock.double_shift(sql).into_iter().for_each(warn_once);
-        Some(corrected)
+        let Cow::Owned(corrected) = clock.correct(sql) else { return Ok(None) };
+        match clock.double_shift(sql) {
+            Some(problem) => Err(Failure::refused(Error::Unsupported(problem))),
+            None => Ok(Some(corrected)),
+        }
     }
 
     /// Returns the start of a warning if a statement uses the server's zone in a way that no other

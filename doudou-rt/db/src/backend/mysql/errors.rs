@@ -5,7 +5,7 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use crate::driver::Failure;
 use crate::driver::errors::{
-    self, duplicate, lost, missing, missing_column, missing_table, warn_once,
+    self, duplicate, lost, misfit, missing, missing_column, missing_table, warn_once,
 };
 use crate::error::Error;
 use crate::table::Shape;
@@ -84,6 +84,13 @@ fn duplicate_entry(message: &str, shape: Option<&'static Shape>) -> Option<Error
     })
 }
 
+/// Returns the column of a message that ends in `for column 'name' at row 1`. MariaDB may write
+/// `` `shop`.`book`.`name` `` instead.
+fn named_column(message: &str) -> Option<&str> {
+    let (_, rest) = message.rsplit_once(" for column ")?;
+    rest.rsplit(['\'', '`']).nth(1)
+}
+
 fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Option<Error> {
     Some(match number {
         1062 | 1586 => duplicate_entry(message, shape)?,
@@ -91,15 +98,24 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
             let name = message
                 .split_once("CONSTRAINT ")
                 .and_then(|(_, rest)| rest.split(['`', '"']).nth(1));
-            Error::ForeignKey { constraint: name.map(str::to_owned) }
+            // A missing parent is reported with ``FOREIGN KEY (`a`, `b`) REFERENCES``.
+            let columns = message.split_once("FOREIGN KEY (").filter(|_| number == 1452);
+            let columns = columns.and_then(|(_, rest)| rest.split_once(')'));
+            let field = shape.zip(columns).and_then(|(shape, (list, _))| {
+                shape.field_names(list.split(['`', '"'])).first().copied()
+            });
+            Error::ForeignKey { constraint: name.map(str::to_owned), field }
         }
         1690 if message.contains(crate::sql::OTHER_TENANT) => {
             Error::invalid("a unique value is already in use by another tenant")
         }
         // The same number stands for a malformed number. The message quotes the text.
         1366 if message.starts_with("Incorrect string") => beyond_charset("error 1366", shape),
-        // NULL, out of range, truncated, malformed, too long, or against a check.
-        1048 | 1264 | 1265 | 1292 | 1366 | 1406 | 1416 | 1525 | 1690 | 3819 | 4025
+        1406 => misfit(message, shape, named_column(message), "it is too long"),
+        1264 => misfit(message, shape, named_column(message), "it is out of range"),
+        1265 | 1292 | 1366 => misfit(message, shape, named_column(message), "it is malformed"),
+        // NULL, malformed, out of range, or against a check.
+        1048 | 1416 | 1525 | 1690 | 3819 | 4025
         // Malformed or too deep JSON, and too many arguments.
         | 3140 | 3141 | 3157 | 1390 => Error::invalid(message),
         // Two columns with different collations are a fault of the tables, not of a value.

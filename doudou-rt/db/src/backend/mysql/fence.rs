@@ -7,6 +7,7 @@
 //! Transactions on one node only wait for each other's commits.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 
 use doudou_model::declared::names::LOCKS;
 use doudou_model::mysql::locks::create_locks;
@@ -41,11 +42,16 @@ pub(super) async fn prepare(physical: &mut MySqlConnection, may_create: bool) ->
             Err(refusal) => error = refusal,
         }
     }
-    Some(format!(
-        "`for_update` excludes no transaction on another Galera node: {error}; create this table, \
-         and let the account write to it: {}",
+    Some(missing(error))
+}
+
+/// Returns the message for a table of locks that can't be used, for this `cause`.
+pub(super) fn missing(cause: impl Display) -> String {
+    format!(
+        "on Galera, `for_update` fails without the table `{LOCKS}`: {cause}; create it, and let the \
+         account write to it: {}",
         create_locks()
-    ))
+    )
 }
 
 impl Fence {

@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, MySqlConnection, SqlSafeStr, SqlStr};
 
-use super::fence::Fence;
+use super::fence::{self, Fence};
 use super::identity::{self, Identity};
 use super::server::Server;
 use super::session::Variables;
@@ -24,12 +24,12 @@ use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, BatchedRead, Cancel, Failure, Outcome, PhysicalConnection, Prepared, Script, Step,
-    kill,
+    Attempt, BatchedRead, Cancel, Damage, Failure, Outcome, PhysicalConnection, Prepared, Script,
+    Step, kill,
 };
 use crate::error::Error;
 use crate::options::Isolation;
-use crate::sql::Statement;
+use crate::sql::{Lock, Statement};
 use crate::table::Shape;
 use crate::value::Fetched;
 
@@ -101,9 +101,9 @@ impl MySqlPhysical {
     }
 
     /// Returns a text of the builder, in which `now()` gives the time of the declared zone.
-    pub(super) fn with_right_clock(&self, text: &SqlStr) -> SqlStr {
-        let corrected = self.server.corrected(text.as_str());
-        corrected.map_or_else(|| text.clone(), |sql| AssertSqlSafe(sql).into_sql_str())
+    pub(super) fn with_right_clock(&self, text: &SqlStr) -> Result<SqlStr, Failure> {
+        let corrected = self.server.corrected(text.as_str())?;
+        Ok(corrected.map_or_else(|| text.clone(), |sql| AssertSqlSafe(sql).into_sql_str()))
     }
 
     /// Runs a statement that has neither arguments nor rows.
@@ -188,7 +188,7 @@ impl PhysicalConnection for MySqlPhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
             let request = Request {
-                text: self.with_right_clock(&statement.text),
+                text: self.with_right_clock(&statement.text)?,
                 values: &statement.values,
                 fetch,
                 has_raw_arguments: statement.has_raw_arguments,
@@ -279,12 +279,37 @@ impl PhysicalConnection for MySqlPhysical {
         true
     }
 
-    fn note_query(&mut self, query: &Statement) {
-        if let Some(fence) = &mut self.fence
-            && query.text.as_str().contains(" FOR UPDATE")
-        {
-            fence.note_lock(query.shape.name());
+    fn keeps_snapshot(&self) -> bool {
+        self.transaction == Some(None) && self.variables.repeats_reads
+    }
+
+    fn begin_anew(&mut self, depth: usize) -> Attempt<'_, ()> {
+        Box::pin(async move {
+            let steps = [Step::Rollback, Step::Begin(None)];
+            for step in steps.into_iter().chain((1..depth).map(Step::Savepoint)) {
+                // After any failure, a further statement might run outside a transaction.
+                self.control(step).await.map_err(|failure| Failure {
+                    damage: failure.damage.max(Damage::Transaction),
+                    ..failure
+                })?;
+            }
+            Ok(())
+        })
+    }
+
+    fn note_query(&mut self, query: &Statement) -> Result<(), Error> {
+        let needs_fence =
+            self.variables.node.galera.is_some() && !self.server.allows_unsafe_topology;
+        match (&mut self.fence, query.reads.lock) {
+            (Some(fence), Lock::ForUpdate | Lock::Other) => fence.note_lock(query.shape.name()),
+            (None, Lock::ForUpdate) if needs_fence => {
+                // A new connection looks for the table again.
+                self.tenure.is_spoiled = true;
+                return Err(Error::Schema(fence::missing("it can't be read")));
+            }
+            _ => {}
         }
+        Ok(())
     }
 
     fn reads_lock(&self) -> bool {

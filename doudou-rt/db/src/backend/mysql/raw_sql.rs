@@ -87,9 +87,9 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     }
 
     physical.is_distrusted |= !is_plain;
-    state::note(physical, &tokens, is_pinned);
-    // These hold locks until the session ends.
-    physical.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
+    state::note(physical, &tokens, is_pinned).map_err(Failure::refused)?;
+    // It may hold a lock until the session ends.
+    physical.tenure.is_spoiled |= is_at(&tokens, 0, "FLUSH");
 
     // In a transaction or a pinned session, further queries could disturb a snapshot or a count.
     if let Some(stamps) = &physical.server.stamps
@@ -103,7 +103,7 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     let is_query = is_at(&tokens, 0, PLAIN);
     // The clock isn't corrected in a definition, which outlasts the zone's present offset.
     let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
-    let corrected = if computes { physical.server.corrected(sql) } else { None };
+    let corrected = if computes { physical.server.corrected(sql)? } else { None };
     let sent = AssertSqlSafe(Arc::<str>::from(corrected.as_deref().unwrap_or(sql))).into_sql_str();
     let has_raw_arguments = !is_own && !arguments.is_empty();
     let request = Request { text: sent, values: &values, fetch, has_raw_arguments };

@@ -48,6 +48,8 @@ pub(super) struct Variables {
     pub(super) product: Product,
     /// Whether transactions are serializable unless they choose a level.
     pub(super) is_serializable: bool,
+    /// Whether they have the level `REPEATABLE READ` instead, and the program hasn't set another.
+    pub(super) repeats_reads: bool,
     /// Whether writing a row that changed since the snapshot ends the transaction. This is the
     /// default from MariaDB 11.6.2.
     pub(super) checks_snapshot: bool,
@@ -63,6 +65,9 @@ impl From<SessionVariables> for Variables {
         Self {
             product: variables.product(),
             is_serializable: variables.isolation() == Some("SERIALIZABLE"),
+            repeats_reads: variables
+                .isolation()
+                .is_none_or(|level| level.starts_with("REPEATABLE")),
             checks_snapshot: variables.is_on("innodb_snapshot_isolation"),
             hides_replication: false,
             may_be_shared: variables.text("session_track_transaction_info") == "CHARACTERISTICS",

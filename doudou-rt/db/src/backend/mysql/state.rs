@@ -6,14 +6,14 @@
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
 use super::physical::MySqlPhysical;
-use crate::driver::errors::{warn_of_session, warn_once};
+use crate::driver::errors::needs_connection;
+use crate::error::{Error, Result};
 use crate::sql::tokens::{Kind, Token, is_at};
 
 pub(super) const RELEASE_LOCKS: &str = "DO RELEASE_ALL_LOCKS()";
 
-const OTHER_ZONE: &str = "`SET time_zone` changes the zone of a session, but the ORM still converts \
-    its times and `now()` for the declared one, so they may be hours off; remove the statement, \
-    and set DB_TIME_ZONE or `time_zone=` in the URL";
+const OTHER_ZONE: &str = "`SET time_zone` would shift the times that the ORM reads and writes; set \
+    DB_TIME_ZONE or `time_zone=` in the URL, or convert single values with `CONVERT_TZ`";
 
 /// Returns the session's counts of the statements that can leave state, if the server has them.
 pub(super) async fn counters(physical: &mut MySqlConnection) -> sqlx::Result<Vec<String>> {
@@ -26,18 +26,22 @@ pub(super) async fn counters(physical: &mut MySqlConnection) -> sqlx::Result<Vec
     }
 }
 
-/// Notes the state that raw SQL leaves. On the pool, it stays and causes a warning, because a
-/// program with one connection may rely on it.
-pub(super) fn note(physical: &mut MySqlPhysical, tokens: &[Token<'_>], is_pinned: bool) {
+/// Notes the state that raw SQL is about to leave. Fails if that is meant for a later statement,
+/// and the caller doesn't keep the connection.
+pub(super) fn note(
+    physical: &mut MySqlPhysical,
+    tokens: &[Token<'_>],
+    is_pinned: bool,
+) -> Result<()> {
     let leading_gates = tokens.iter().take_while(|token| token.kind == Kind::Gate).count();
     let tokens = &tokens[leading_gates..];
     let is = |at, list| is_at(tokens, at, list);
     let mut session = Session { physical, is_pinned };
 
-    if is(0, "USE PREPARE") {
-        session.note_change(tokens[0].text, None);
+    if is(0, "USE PREPARE LOCK HANDLER") {
+        session.note_change(tokens[0].text, None)?;
     } else if is(0, "CREATE") && (is(1, "TEMPORARY") || is(1, "OR") && is(3, "TEMPORARY")) {
-        session.note_change("CREATE TEMPORARY", None);
+        session.note_change("CREATE TEMPORARY", None)?;
     }
 
     let is_set = is(0, "SET") && !is(1, "STATEMENT PASSWORD DEFAULT");
@@ -48,16 +52,20 @@ pub(super) fn note(physical: &mut MySqlPhysical, tokens: &[Token<'_>], is_pinned
         let is_user_variable = token.text == "@" && !is(at - 1, "@") && !is(at + 1, "@");
         let begins_assignment = is_set && depth == 0 && (at == 1 || is(at - 1, ","));
         if is_user_variable {
-            // A query may use a variable only for itself, as in `@rank := @rank + 1`.
-            if is_pinned || is_set || is(at - 1, "INTO") {
-                session.note_change("@variable", clear_variable(&tokens[at + 1..]));
+            let undo = clear_variable(&tokens[at + 1..]);
+            if is_pinned || is_set || is(0, "CALL") || is(at - 1, "INTO") {
+                session.note_change("@variable", undo)?;
+            } else if is(at + 2, ": :=") {
+                // A query may use a variable only for itself, as in `@rank := @rank + 1`.
+                session.undo_later(undo);
             }
         } else if begins_assignment {
-            session.note_assignment(&tokens[at..]);
+            session.note_assignment(&tokens[at..])?;
         } else if token.text.eq_ignore_ascii_case("GET_LOCK") && is(at + 1, "(") {
-            session.note_change("GET_LOCK", Some(RELEASE_LOCKS.to_owned()));
+            session.note_change("GET_LOCK", Some(RELEASE_LOCKS.to_owned()))?;
         }
     }
+    Ok(())
 }
 
 /// Returns the statement that clears a user variable, unless its name has a dot. `rest` begins
@@ -77,12 +85,18 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Notes one change of the state. `subject` names it in a warning, and `undo` is the statement
-    /// that reverts it, if there is one.
-    fn note_change(&mut self, subject: &str, undo: Option<String>) {
+    /// Notes one change of the state, which `subject` names in an error.
+    fn note_change(&mut self, subject: &str, undo: Option<String>) -> Result<()> {
         if !self.is_pinned {
-            warn_of_session(subject);
-        } else if let Some(undo) = undo {
+            return Err(needs_connection(subject));
+        }
+        self.undo_later(undo);
+        Ok(())
+    }
+
+    /// Makes the pool run the statement `undo`, or else close the connection.
+    fn undo_later(&mut self, undo: Option<String>) {
+        if let Some(undo) = undo {
             self.physical.undo.insert(undo);
         } else {
             self.physical.tenure.is_spoiled = true;
@@ -90,14 +104,19 @@ impl Session<'_> {
     }
 
     /// Notes the assignment of a system variable with which `rest` begins, unless it is global.
-    fn note_assignment(&mut self, rest: &[Token<'_>]) {
-        let Some(name) = rest.iter().find(|token| !token.is("@ . SESSION LOCAL")) else { return };
+    fn note_assignment(&mut self, rest: &[Token<'_>]) -> Result<()> {
+        let Some(name) = rest.iter().find(|token| !token.is("@ . SESSION LOCAL")) else {
+            return Ok(());
+        };
         if name.is("GLOBAL PERSIST PERSIST_ONLY") {
-            return;
+            return Ok(());
         }
         if name.name().as_deref() == Some("time_zone") {
-            warn_once(OTHER_ZONE);
+            return Err(Error::Unsupported(OTHER_ZONE.into()));
         }
-        self.note_change(&format!("SET {}", name.text), None);
+        self.note_change(&format!("SET {}", name.text), None)?;
+        let states_level = name.is("TRANSACTION transaction_isolation tx_isolation");
+        self.physical.variables.repeats_reads &= !states_level;
+        Ok(())
     }
 }

@@ -108,7 +108,7 @@ fn recognize(
         }
         (_, "23001" | "23503") => {
             let name = declared_key(error, shape, builder).map(|(_, name)| name);
-            Error::ForeignKey { constraint: name.or(error.constraint().map(str::to_owned)) }
+            Error::foreign_key(name.or(error.constraint().map(str::to_owned)))
         }
         (_, "23502") if shape.is_some_and(|shape| lacks_column(shape, error)) => missing(message),
         // Invalid data: a bad value, a violated constraint, an exceeded size limit, or a value for

@@ -5,7 +5,7 @@ use super::raw_sql::{NUMBERED, replace_marks};
 use crate::sql::{Statement, tokens};
 
 /// Implements `Dialect::merge`: builds one `WITH` statement that updates the row if it exists, and
-/// inserts it otherwise. With soft delete, its last column is the result of `find`.
+/// inserts it otherwise.
 pub(super) fn merge([find, update, insert]: [&Statement; 3]) -> Option<String> {
     let insert = renumbered(insert, find.values.len() + update.values.len());
     let update = renumbered(update, find.values.len());
@@ -18,14 +18,12 @@ pub(super) fn merge([find, update, insert]: [&Statement; 3]) -> Option<String> {
     let [closing, returning] =
         pairs().rfind(|[first, second]| first.is(")") && second.is("RETURNING"))?;
 
-    let has_soft_delete = find.shape.deleted.is_some();
-    let mark = if has_soft_delete { ", (TABLE doudou_old) AS doudou_mark" } else { "" };
     // The scalar subquery on `doudou_old` makes the statement fail if several rows match, which can
     // happen if the table lacks its unique index.
     Some(format!(
         "WITH doudou_old AS ({find}), doudou_updated AS ({update}), \
          doudou_new AS ({into}SELECT {values} WHERE NOT EXISTS (TABLE doudou_old) {returning}) \
-         SELECT stored.*, (SELECT true FROM doudou_old) AS doudou_existed{mark} \
+         SELECT stored.*, (SELECT true FROM doudou_old) AS doudou_existed \
          FROM (SELECT) AS one \
          LEFT JOIN (SELECT *, true AS doudou_stored FROM doudou_updated \
          UNION ALL SELECT *, true FROM doudou_new) AS stored ON true",

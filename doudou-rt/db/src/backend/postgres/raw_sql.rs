@@ -12,7 +12,7 @@ use super::forms::encode;
 use super::physical::PostgresPhysical;
 use super::request::Request;
 use super::state::State;
-use crate::driver::errors::warn_once;
+use crate::driver::errors::needs_connection;
 use crate::driver::{ConnectionSource as _, Failure, Outcome, Script};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
@@ -178,23 +178,22 @@ pub(super) fn refuse_state(request: &Request) -> Result<()> {
     )))
 }
 
-/// Logs a warning if a statement leaves session state that the next user of the pooled connection
-/// would inherit.
-///
-/// A pinned connection gets that warning only for `LISTEN`. It is reset or closed after use.
-fn note_state(physical: &mut PostgresPhysical, request: &Request, is_pinned: bool) {
+/// Notes the session state that a statement is about to leave. Fails unless the caller keeps the
+/// connection, which is reset or closed after use.
+fn note_state(physical: &mut PostgresPhysical, request: &Request, is_pinned: bool) -> Result<()> {
     let tokens = tokens::split(request.text.as_str(), NUMBERED);
-    let Some(state) = State::of(&tokens, &request.values) else { return };
-    physical.has_state |= is_pinned;
-    let problem = match state {
-        State::Listener => "`LISTEN` on a `Db` receives no notifications",
-        _ if is_pinned => {
-            physical.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");
-            return;
-        }
-        _ => "a statement changed one session of the pool, which any later operation may get",
-    };
-    warn_once(format!("{problem}; {}", state.cure()));
+    let Some(state) = State::of(&tokens, &request.values) else { return Ok(()) };
+    if state == State::Listener {
+        let cure = state.cure();
+        return Err(Error::Unsupported(format!("`LISTEN` on a `Db` receives nothing; {cure}")));
+    }
+    if !is_pinned {
+        let words: Vec<_> = tokens.iter().take(2).map(|token| token.text).collect();
+        return Err(needs_connection(&words.join(" ")));
+    }
+    physical.has_state = true;
+    physical.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");
+    Ok(())
 }
 
 pub(super) async fn run(
@@ -232,7 +231,7 @@ pub(super) async fn run(
         settings,
     };
     if !physical.is_pooled {
-        note_state(physical, &request, is_pinned);
+        note_state(physical, &request, is_pinned).map_err(Failure::refused)?;
     }
 
     let is = |at, list| is_at(&tokens, at, list);

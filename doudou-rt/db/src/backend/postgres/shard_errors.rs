@@ -25,7 +25,7 @@ pub(super) fn recognize(
         }
         "23001" | "23503" => {
             let (_, name) = violated_key(error, statement, builder)?;
-            Some(Error::ForeignKey { constraint: Some(name) })
+            Some(Error::foreign_key(Some(name)))
         }
         "0A000" if statement.is_some_and(|shape| builder.is_spread(shape)) => {
             Some(Error::Unsupported(format!(

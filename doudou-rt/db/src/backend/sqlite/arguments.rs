@@ -493,8 +493,8 @@ fn comparison_edits<'a>(
     statement: &'a [Token<'a>],
     columns: &Columns<'_>,
     literals: &'a [RewrittenLiteral],
-) -> Vec<Edit<'a>> {
-    let mut edits = comparisons::collate(statement, columns);
+) -> Result<Vec<Edit<'a>>> {
+    let mut edits = comparisons::collate(statement, columns)?;
 
     let start = statement[0].start;
     let end = statement[statement.len() - 1].range().end;
@@ -507,7 +507,7 @@ fn comparison_edits<'a>(
         let fixed = fixed_text(statement);
         edits.retain(|(range, _)| !fixed.iter().any(|part| part.contains(&range.start)));
     }
-    edits
+    Ok(edits)
 }
 
 /// Returns the SQL with edits that don't overlap.
@@ -562,7 +562,7 @@ pub(super) fn bind(
     }
 
     for statement in statements(tokens) {
-        edits.extend(comparison_edits(statement, &columns, &literals));
+        edits.extend(comparison_edits(statement, &columns, &literals)?);
     }
     Ok((apply_edits(sql, edits), values))
 }

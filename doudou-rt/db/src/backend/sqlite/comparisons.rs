@@ -9,6 +9,7 @@ use super::arguments::{
 };
 use super::catalogue::Stored;
 use crate::driver::errors::warn_once;
+use crate::error::{Error, Result};
 use crate::sql::tokens::{Kind, Token, is_at};
 use crate::table::Type;
 use crate::value::parse_date_time;
@@ -26,11 +27,12 @@ const BY_VALUE: &str = " COLLATE doudou_number ";
 /// A byte offset in the SQL, and the text to insert there.
 type Insertion<'a> = (usize, &'a str);
 
-/// Returns the texts to insert, each with an empty range.
+/// Returns the texts to insert, each with an empty range. Fails for a comparison that no collation
+/// can correct.
 pub(super) fn collate<'a>(
     tokens: &'a [Token<'a>],
     columns: &Columns<'_>,
-) -> Vec<(Range<usize>, &'a str)> {
+) -> Result<Vec<(Range<usize>, &'a str)>> {
     let uses = find_uses(tokens, columns);
     // Columns of different types spell the same value differently.
     let mixes_decimals = mixes_types(&uses, |ty| matches!(ty, Type::Decimal { .. }));
@@ -51,16 +53,18 @@ pub(super) fn collate<'a>(
                          `CAST({name} AS REAL)`"
                     ));
                 } else if mention.escapes() {
-                    warn_once(format!(
-                        "raw SQL may compare the decimal `{table}.{name}` as text; write \
+                    return Err(Error::Unsupported(format!(
+                        "SQLite would compare the decimal `{table}.{name}` as text here; write \
                          `CAST({name} AS REAL)`"
-                    ));
+                    )));
                 }
             }
-            Type::Time(_) if mention.is_read_as_text() => warn_once(format!(
-                "raw SQL treats `{table}.{name}` as text, but it holds microseconds; write \
-                 `time({name} / 1000000, 'unixepoch')`"
-            )),
+            Type::Time(_) if mention.is_read_as_text() => {
+                return Err(Error::Unsupported(format!(
+                    "raw SQL treats `{table}.{name}` as text, but it holds microseconds; write \
+                     `time({name} / 1000000, 'unixepoch')`"
+                )));
+            }
             Type::Time(_) => {}
             _ => {
                 for value in mention.outwards() {
@@ -79,7 +83,7 @@ pub(super) fn collate<'a>(
 
     edits.sort_unstable();
     edits.dedup();
-    edits.into_iter().map(|(at, text)| (at..at, text)).collect()
+    Ok(edits.into_iter().map(|(at, text)| (at..at, text)).collect())
 }
 
 /// A mention that may refer to a decimal or a time column.

@@ -1,10 +1,12 @@
 //! Recognizes SQLite's errors, and raises our own from SQL.
 
+use std::collections::BTreeSet;
+
 use doudou_model::declared::IndexKind;
 use sqlx::error::DatabaseError;
 
 use crate::driver::Failure;
-use crate::driver::errors::{self, duplicate, missing, missing_column, missing_table};
+use crate::driver::errors::{self, duplicate, misfit, missing, missing_column, missing_table};
 use crate::error::Error;
 use crate::table::{Column, Shape};
 
@@ -107,21 +109,29 @@ fn unique_violation(message: &str, shape: Option<&'static Shape>) -> Option<Erro
     Some(duplicate(shape, table, declared.map_or(&columns, |index| &index.name)))
 }
 
+/// Converts the message of a failed check. It ends with the check's SQL, unless that has a name.
+fn failed_check(message: &str, shape: Option<&'static Shape>) -> Error {
+    let names: BTreeSet<_> = message.split('"').skip(1).step_by(2).collect();
+    let column = if names.len() == 1 { names.first().copied() } else { None };
+    let is_length = message.contains(": length(") && message.contains(") <= ");
+    let reason = if is_length { "it is too long" } else { "the column doesn't allow it" };
+    misfit(message, shape, column, reason)
+}
+
 fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option<Error> {
     let code: u32 = error.code()?.parse().ok()?;
     let message = error.message();
     let says = |texts: &[&str]| texts.iter().any(|text| message.contains(text));
     Some(match (code & 0xff, code) {
         (_, CONSTRAINT_PRIMARYKEY | CONSTRAINT_UNIQUE) => unique_violation(message, shape)?,
-        (CONSTRAINT, _) if message.starts_with("FOREIGN KEY") => {
-            Error::ForeignKey { constraint: None }
-        }
+        (CONSTRAINT, _) if message.starts_with("FOREIGN KEY") => Error::foreign_key(None),
         (_, CONSTRAINT_TRIGGER) => Error::Raised { code: None, message: message.to_owned() },
         (_, CONSTRAINT_NOTNULL) if shape.is_some_and(|shape| lacks_column(shape, message)) => {
             missing(message)
         }
+        (_, CONSTRAINT_CHECK) => failed_check(message, shape),
         // `MISMATCH` means a key that is not an integer.
-        (_, TOOBIG | MISMATCH | CONSTRAINT_CHECK | CONSTRAINT_NOTNULL | CONSTRAINT_DATATYPE) => {
+        (_, TOOBIG | MISMATCH | CONSTRAINT_NOTNULL | CONSTRAINT_DATATYPE) => {
             Error::invalid(message)
         }
         (ERROR, _) if says(&["no such column", "has no column"]) => missing_column(message, shape),

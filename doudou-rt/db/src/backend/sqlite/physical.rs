@@ -21,7 +21,7 @@ use super::errors::{classify, may_have_committed};
 use super::file::{File, Origin};
 use super::state::State;
 use super::{collations, raw_sql};
-use crate::driver::errors::warn_of_session;
+use crate::driver::errors::needs_connection;
 use crate::driver::{
     Attempt, Damage, Failure, Keep, ONLY_READS, Outcome, PhysicalConnection, Prepared, Script, Step,
 };
@@ -112,17 +112,17 @@ impl SqlitePhysical {
         original.undo(self.inner()).await
     }
 
-    /// Keeps the state of a script on the pool, with a warning. A program with one connection may
-    /// rely on it.
-    pub(super) async fn keep_state(&mut self) {
-        for undo in self.take_undo().await.unwrap_or_default() {
-            let subject = match undo.split_once(" = ") {
-                Some((pragma, _)) => pragma,
-                None if undo.starts_with("DETACH") => "ATTACH",
-                None => "CREATE TEMP",
-            };
-            warn_of_session(subject);
-        }
+    /// Fails if a script on the pool has left state, which the pool is going to undo.
+    pub(super) async fn refuse_state(&mut self) -> Result<(), Failure> {
+        let Some(original) = self.original.clone() else { return Ok(()) };
+        let undone = original.undo(self.inner()).await.map_err(|error| classify(error, None))?;
+        let Some(undo) = undone.first() else { return Ok(()) };
+        let subject = match undo.split_once(" = ") {
+            Some((pragma, _)) => pragma,
+            None if undo.starts_with("DETACH") => "ATTACH",
+            None => "CREATE TEMP",
+        };
+        Err(Failure::refused(needs_connection(subject)))
     }
 
     /// Runs one or more statements.

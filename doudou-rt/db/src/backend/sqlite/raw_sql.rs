@@ -168,8 +168,9 @@ pub(super) async fn run(physical: &mut SqlitePhysical, script: Script) -> Result
     }
 
     let Results { rows, changed } = result?;
-    if !is_plain && !is_pinned {
-        Box::pin(physical.keep_state()).await;
+    // A script with other statements may have needed its state only for those.
+    if !is_pinned && statements.iter().all(|statement| state::may_change(statement)) {
+        Box::pin(physical.refuse_state()).await?;
     }
     // After any other statement, SQLite repeats the number of the last write.
     let writes = statements.iter().zip(changed).filter(|(statement, _)| changes_rows(statement));

@@ -24,6 +24,7 @@ pub(super) fn may_change(statement: &[Token<'_>]) -> bool {
 }
 
 /// The statements that give each pragma its value, and that remove each object.
+#[derive(Clone)]
 pub(super) struct State(Vec<String>);
 
 impl State {

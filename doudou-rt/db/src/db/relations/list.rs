@@ -3,14 +3,13 @@
 use std::sync::{Arc, OnceLock};
 
 use doudou_model::declared::{Index, IndexKind};
-use sea_query::BinOper;
 
 use super::fetch::{Fetch, Gather, Yield};
 use crate::db::handle::Db;
 use crate::db::operation::Operation;
 use crate::error::Result;
-use crate::sql::Builder;
 use crate::sql::tree::{Fold, Node, Projection, Relation, Rows, Select, Term};
+use crate::sql::{Builder, Omission};
 use crate::table::Shape;
 use crate::value::{Bound, Fetched, Read};
 
@@ -26,6 +25,8 @@ pub struct List {
     /// The number of columns so far.
     width: usize,
     keys: Vec<KeyColumn>,
+    /// The parents for whose deletion the filter doesn't provide.
+    omissions: Vec<Omission>,
     result: Arc<OnceLock<Fetched>>,
 }
 
@@ -61,6 +62,7 @@ impl List {
             folds: Vec::new(),
             width,
             keys: Vec::new(),
+            omissions: Vec::new(),
             result: Arc::default(),
         }
     }
@@ -80,19 +82,20 @@ impl List {
         list
     }
 
-    /// Returns a list that is never run, and only collects what relations need of its rows.
-    pub(super) fn of_needs(shape: &'static Shape) -> Self {
-        Self { may_fold: false, ..Self::new(Select::new(Rows::new(shape, Node::Absent))) }
+    /// Returns a list that is never run, and only collects the omissions that `filter` doesn't state.
+    pub(super) fn of_filter(shape: &'static Shape, filter: Option<&Rows>) -> Self {
+        let rows = filter.cloned().unwrap_or_else(|| Rows::new(shape, Node::Absent));
+        Self { may_fold: false, ..Self::new(Select::new(rows)) }
     }
 
-    /// Omits the rows that fail a condition, before the limit counts them.
-    pub(super) fn require(&mut self, condition: Node) {
-        let node = &mut self.select.rows.node;
-        *node = std::mem::replace(node, Node::Absent).combine(BinOper::And, condition);
+    /// Notes the required parents of a relation that may be deleted.
+    pub(super) fn add_omissions(&mut self, omissions: Vec<Omission>) {
+        let filter = &self.select.rows.node;
+        self.omissions.extend(omissions.into_iter().filter(|one| !one.is_stated_by(filter)));
     }
 
-    pub(super) fn into_condition(self) -> Node {
-        self.select.rows.node
+    pub(super) fn into_omissions(self) -> Vec<Omission> {
+        self.omissions
     }
 
     /// Adds a relation, unless it needs a statement of its own.
@@ -150,6 +153,9 @@ impl List {
 
     /// Runs the statement. Its [`Columns`] can be read afterwards.
     pub(super) async fn run(&self, db: &Db) -> Result<&Fetched> {
+        if let Some(omission) = self.omissions.first() {
+            return Err(omission.error());
+        }
         let build = |builder: &Builder| match &self.folds[..] {
             [] => builder.select(&self.select),
             folds => builder.folded(&self.select, folds),

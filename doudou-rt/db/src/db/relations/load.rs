@@ -14,7 +14,7 @@ use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::{IntoQuery, Selection};
-use crate::sql::tree::Node;
+use crate::sql::Omission;
 use crate::table::Table;
 use crate::value::{Bound, Read};
 
@@ -32,8 +32,8 @@ type KeyOf<'a> = &'a dyn Fn(usize, usize) -> Result<Bound>;
 pub struct Related<T, V> {
     /// The positions of the columns of `T` at which the relation starts.
     columns: &'static [usize],
-    /// The condition that a row must meet to have a value.
-    needs: Node,
+    /// The required parents that may be deleted, until a filter has provided for them.
+    omissions: Vec<Omission>,
     source: RelatedRows,
     read: Box<dyn FnOnce(Db, RelatedRows) -> Values<V> + Send>,
     table: PhantomData<fn() -> T>,
@@ -53,9 +53,9 @@ impl<T, V> fmt::Debug for Related<T, V> {
 }
 
 impl<T, V> Related<T, V> {
-    /// Declares the condition without which a row is omitted. It must be the last step.
-    pub(super) fn needing(self, needs: Node) -> Self {
-        Self { needs, ..self }
+    /// Declares the required parents that may be deleted. It must be the last step.
+    pub(super) fn omitting(self, omissions: Vec<Omission>) -> Self {
+        Self { omissions, ..self }
     }
 
     fn new<F>(
@@ -67,7 +67,7 @@ impl<T, V> Related<T, V> {
         F: Future<Output = Result<Vec<Option<V>>>> + Send + 'static,
     {
         let read = Box::new(|db, source| Box::pin(read(db, source)) as Values<V>);
-        Self { columns, needs: Node::Absent, source, read, table: PhantomData }
+        Self { columns, omissions: Vec::new(), source, read, table: PhantomData }
     }
 }
 
@@ -86,6 +86,9 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     /// Collects the keys of a list with this number of `rows`, and returns the future that reads
     /// their values.
     fn start(mut self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<V> {
+        if let Some(error) = self.omissions.first().map(Omission::error) {
+            return Box::pin(async { Err(error) });
+        }
         if let RelatedRows::Statement(fetch, keys) = &mut self.source {
             fetch.keep_tenants_apart(db);
             let columns = fetch.path[0].columns;
@@ -104,7 +107,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
 
     /// Lets the statement of a list read this relation, if it can.
     fn folded(mut self, list: &mut List) -> Self {
-        list.require(std::mem::replace(&mut self.needs, Node::Absent));
+        list.add_omissions(std::mem::take(&mut self.omissions));
         if let RelatedRows::Statement(fetch, _) = &self.source
             && let Some(columns) = list.add(fetch)
         {
@@ -322,8 +325,7 @@ impl<S: Tenancy> Db<S> {
     ///
     /// It takes fewer statements than [`list`](Self::list) followed by [`load`](Self::load): the
     /// query itself reads parents that have no filter, and the `count` or `exists` of children whose
-    /// foreign key starts an index. A row whose required parent is deleted is omitted before the
-    /// offset and the limit apply.
+    /// foreign key starts an index.
     ///
     /// A parent that selects a function such as `upper()` needs its own statement. So does every
     /// relation if the query has `for_update`, if the table has no primary key, or if
@@ -385,8 +387,8 @@ impl<S: Tenancy> Db<S> {
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
     /// It runs one query for each relation and 10,000 rows, or 500 with a limit or a key of several
-    /// columns. As in a join, a row is omitted if
-    /// its [`parent`](super::parent) is required but deleted.
+    /// columns. A [`parent`](super::parent) that may be soft-deleted needs `or_none()` or
+    /// `with_deleted()`.
     ///
     /// It runs one more query if a text foreign key is spelled differently from its parent's key,
     /// such as `DE` for `de` under a case-insensitive collation.

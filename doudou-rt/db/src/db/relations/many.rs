@@ -6,12 +6,14 @@ use std::marker::PhantomData;
 use sea_query::BinOper;
 
 use super::fetch::{Fetch, Yield};
+use super::list::List;
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
 use crate::db::operation::Operation;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::Result;
 use crate::query::{Column, Filter, Orders, Presence, Selection, count};
+use crate::sql::Omission;
 use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
 use crate::value::{Field, Read};
@@ -146,7 +148,10 @@ impl<T: Table, R: Table> Many<T, R> {
 
     /// Loads each related row in a tuple with relations of its own.
     pub fn with<L: Load<Table = R>>(self, relations: L) -> Related<T, Vec<L::Row>> {
-        self.into_related().nest(relations)
+        let mut rows = List::of_filter(R::shape(), self.select.as_ref().map(|select| &select.rows));
+        let relations = relations.fold_into(&mut rows);
+        let omissions = rows.into_omissions().into_iter().map(Omission::behind_children);
+        self.into_related().nest(relations).omitting(omissions.collect())
     }
 
     fn take(&mut self) -> Select {

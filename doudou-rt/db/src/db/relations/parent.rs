@@ -10,6 +10,7 @@ use super::list::List;
 use super::load::{IntoRelated, Load, Related};
 use crate::db::operation::Operation;
 use crate::query::{Column, Filter, Selection};
+use crate::sql::Omission;
 use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
 use crate::value::{Field, Read};
@@ -24,11 +25,20 @@ pub struct Parent<T, V, R> {
 
 /// Returns the relation from a row to the one that `column` refers to.
 ///
-/// A nullable column yields an `Option`. A soft-deleted parent counts as missing: it is `None` for
-/// a nullable column, and omits the row otherwise. [`Column::or_none`] keeps it.
+/// A nullable column yields an `Option`, which is `None` for a soft-deleted parent.
 ///
-/// To load a soft-deleted parent anyway, write `parent(…).with_deleted()`. To hide the rows of
-/// deleted parents everywhere, use a filter such as `article::AUTHOR_ID.has(author::all())`.
+/// # Soft-deleted parents
+///
+/// If the column is required and its parent's table has soft delete, say what becomes of a row whose
+/// parent is deleted. Otherwise the query fails with `Error::Unsupported`, whatever its rows are.
+///
+/// | To | Write |
+/// |---|---|
+/// | keep the row, with `None` | `parent(AUTHOR_ID.or_none())` or `join(AUTHOR_ID.or_none())` |
+/// | keep the row, with its deleted parent | `parent(AUTHOR_ID).with_deleted()`, or `with_deleted()` on the filter of a join |
+/// | omit the row | `AUTHOR_ID.has(author::all())` in the filter, so that a count with that filter agrees |
+///
+/// `Db::load` has no filter, so it needs one of the first two.
 pub const fn parent<T: Table, V: Field, R: Table>(column: Column<T, V, R>) -> Parent<T, V, R> {
     Parent { step: column.to_parent(), filter: None, types: PhantomData }
 }
@@ -52,10 +62,10 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         S: Selection<R, Row: Read + Send + 'static>,
         V::Map<S::Row>: 'static,
     {
-        let needs = self.needs(Node::Absent);
+        let omissions = self.omissions(Vec::new());
         let mut fetch = self.fetch();
         selection.add_to(&mut fetch.select);
-        Self::only(Related::rows::<S::Row>(fetch), needs)
+        Self::only(Related::rows::<S::Row>(fetch), omissions)
     }
 
     /// Loads the parent in a tuple with relations of its own.
@@ -63,32 +73,22 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     where
         V::Map<L::Row>: 'static,
     {
-        let mut parents = List::of_needs(R::shape());
+        let mut parents = List::of_filter(R::shape(), self.filter.as_ref());
         let relations = relations.fold_into(&mut parents);
-        let needs = self.needs(parents.into_condition());
+        let omissions = self.omissions(parents.into_omissions());
         Self::only(
             Related::<T, Option<R>>::rows::<R>(self.fetch()).nest::<_, Option<L::Row>>(relations),
-            needs,
+            omissions,
         )
     }
 
-    /// Returns the condition that a required parent is not deleted and meets `nested`.
-    fn needs(&self, nested: Node) -> Node {
+    /// Returns the required parents that may be deleted: this one, and those `nested` in it.
+    fn omissions(&self, nested: Vec<Omission>) -> Vec<Omission> {
+        let relation = self.step.relation();
         let with_deleted = self.filter.as_ref().is_some_and(|rows| rows.with_deleted);
-        let may_be_deleted = !with_deleted && R::shape().deleted.is_some();
-        let may_be_missing = may_be_deleted || !matches!(nested, Node::Absent);
-        if V::NULLABLE || !may_be_missing {
-            return Node::Absent;
-        }
-
-        if !with_deleted {
-            Column::<T, V, R>::new(self.step.column).warn_of_omission();
-        }
-        let parents = Rows { with_deleted, ..Rows::new(R::shape(), nested) };
-        // The double negation makes it a lookup for each row. For `IN`, SQLite would read all
-        // parents.
-        let lacks = Node::Not(Box::new(Node::Has(self.step.relation(), Box::new(parents))));
-        Node::Not(Box::new(lacks))
+        let own =
+            if V::NULLABLE || with_deleted { None } else { Omission::of(T::shape(), relation) };
+        own.into_iter().chain(nested.into_iter().map(|far| far.behind_parent(relation))).collect()
     }
 
     fn rows(&mut self) -> Rows {
@@ -107,11 +107,14 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
 
     /// Unwraps the parent unless the column is nullable. A row without its required parent is
     /// omitted.
-    fn only<X: Send + 'static>(parent: Related<T, Option<X>>, needs: Node) -> Related<T, V::Map<X>>
+    fn only<X: Send + 'static>(
+        parent: Related<T, Option<X>>,
+        omissions: Vec<Omission>,
+    ) -> Related<T, V::Map<X>>
     where
         V::Map<X>: 'static,
     {
-        parent.and_then(V::require).needing(needs)
+        parent.and_then(V::require).omitting(omissions)
     }
 }
 
@@ -123,8 +126,8 @@ where
     type Value = V::Map<R>;
 
     fn into_related(self) -> Related<T, V::Map<R>> {
-        let needs = self.needs(Node::Absent);
-        Self::only(Related::<T, Option<R>>::rows::<R>(self.fetch()), needs)
+        let omissions = self.omissions(Vec::new());
+        Self::only(Related::<T, Option<R>>::rows::<R>(self.fetch()), omissions)
     }
 }
 

@@ -20,7 +20,7 @@ use crate::driver::replicas::{Choice, Open, Replicas};
 use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
-use crate::sql::{Effect, Use, View};
+use crate::sql::{Use, View};
 
 /// The longest wait of a read for a replica that has nearly caught up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(25);
@@ -151,7 +151,7 @@ impl Db {
         choice.watch(session_id, pin!(self.read_confirmed(choice, session, reading))).await
     }
 
-    /// Returns `None` if the session lacks the needed commits, or the read takes locks.
+    /// Returns `None` if the session lacks the needed commits.
     async fn read_confirmed(
         &self,
         choice: &Choice<'_>,
@@ -164,17 +164,7 @@ impl Db {
             return Ok(None);
         }
 
-        let outcome = match reading {
-            Reading::Typed(build) => {
-                let query = build(&session.builder)?;
-                if query.effect != Effect::None && query.text.as_str().contains(" FOR UPDATE") {
-                    return Ok(None);
-                }
-                session.run(query, true).await?
-            }
-            Reading::Raw(sql, values) => session.run_script(sql, values.to_vec(), true).await?,
-        };
-
+        let outcome = reading.run(&mut session).await?;
         if !choice.confirm_again(session.checkout.connection()?).await? {
             return Ok(None);
         }

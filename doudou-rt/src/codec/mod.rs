@@ -103,7 +103,8 @@ pub use rejection::failed;
 #[doc(hidden)]
 pub use reply::{Answer, empty, reply};
 #[cfg(any(feature = "grpc", feature = "mcp"))]
-pub(crate) use strict::{exact_integer, read_response};
+pub(crate) use strict::exact_integer;
+pub(crate) use strict::read_response;
 #[doc(hidden)]
 pub use untagged::Untagged;
 #[doc(hidden)]

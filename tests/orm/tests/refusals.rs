@@ -1,6 +1,6 @@
 //! Calls that would store or return something else than they say fail, and name the cause.
 
-use doudou_db::{Backend, Condition, Db, Error, children, parent};
+use doudou_db::{Backend, Condition, Db, Error, Insert, children, parent};
 use doudou_orm_tests::clinic::{Fee, Patient, Referral};
 use doudou_orm_tests::clinic_dao::{TABLES, doctor, fee, patient, referral, visit};
 use doudou_orm_tests::reception::App;
@@ -43,6 +43,7 @@ async fn a_write_that_an_empty_text_or_list_widens_to_every_row_fails() {
             article::TITLE.like("%%"),
             article::ID.eq(7).or(article::TITLE.contains("")),
             article::AUTHOR_ID.has(author::NAME.ends_with("")),
+            article::AUTHOR_ID.in_query(author::NAME.contains("").select(author::ID)),
         ] {
             fails!(db.delete_where(widened.clone()), Error::Invalid { .. }, "every_row()");
             fails!(db.purge_where(widened.clone()), Error::Invalid { .. });
@@ -225,6 +226,16 @@ async fn a_text_with_a_fraction_names_no_row_of_an_integer_key() {
             fails!(db.get::<Fee>(id.into()), Error::NotFound { .. });
         }
         assert_eq!(db.list(fee::all().select(fee::EXACT)).await.unwrap(), [Decimal::ONE]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_upsert_names_the_field_whose_parent_is_missing() {
+    on_all(TABLES, async |db| {
+        let orphan = Insert::new([visit::ID.set(1), visit::DOCTOR_ID.set(9)]);
+        let upsert = db.upsert(orphan, visit::unique::PRIMARY);
+        fails!(upsert, Error::ForeignKey { field: Some("doctor_id"), .. });
     })
     .await;
 }

@@ -47,7 +47,13 @@ impl Session<'_> {
         let rows = match self.undo_failed(result).await {
             Ok(done) => done.rows,
             // A concurrent insert has won, or the error may concern the write that isn't needed.
-            Err(Error::Duplicate(_) | Error::Invalid { .. } | Error::Schema(_)) => return Ok(None),
+            // And only a separate write finds the field of a foreign key.
+            Err(
+                Error::Duplicate(_)
+                | Error::Invalid { .. }
+                | Error::Schema(_)
+                | Error::ForeignKey { .. },
+            ) => return Ok(None),
             Err(error) => return Err(error),
         };
 

@@ -8,7 +8,6 @@ use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use super::unintended::warn_if_long;
 use crate::driver::Outcome;
-use crate::driver::snapshot::Usage;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Rows, Select};
@@ -190,10 +189,6 @@ impl Db {
 
     /// Runs a query that costs as much as `select`. If it would wait for a connection, it may share
     /// a round trip with others.
-    #[cfg_attr(
-        not(any(feature = "mysql", feature = "pipeline")),
-        expect(unused_variables, reason = "nothing is shared")
-    )]
     pub(super) async fn read_like(
         &self,
         select: Option<&Select>,
@@ -212,15 +207,9 @@ impl Db {
         }
 
         let mut session = self.session(operation).await?;
-        let query = build(&session.builder)?;
-        if session.has_snapshot() {
-            Box::pin(session.avoid_old_snapshot(self, Usage::of(&query), query.text.as_str()))
-                .await?;
-        }
         if session.depth > 0 {
-            // The query may lock rows until the end of the transaction.
-            session.checkout.connection()?.physical()?.note_query(&query)?;
+            return Box::pin(session.read_in_transaction(self, select, build)).await;
         }
-        Ok(session.run(query, true).await?.rows)
+        Ok(Reading::Typed(build).run(&mut session).await?.rows)
     }
 }

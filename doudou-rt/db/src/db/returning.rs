@@ -133,7 +133,10 @@ impl Session<'_> {
         changes: Option<&Changes>,
     ) -> Result<Vec<AnyRow>> {
         let shape = rows.shape;
+        // The condition of a write reads the current rows of other tables too.
+        self.builder.locks_subqueries = self.depth > 0;
         let old_rows = row_type.read_all(&self.select(&Select::new(rows).locked()).await?)?;
+        self.builder.locks_subqueries = false;
         // One key follows the other, each with a value for each of its columns.
         let keys: Vec<_> = old_rows.iter().flat_map(|row| row_type.key_of(row)).collect();
 

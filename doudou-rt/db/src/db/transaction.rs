@@ -75,12 +75,15 @@ impl Repeats {
 /// | locked rows, enqueued a job, or claimed an idempotency key | run on one connection outside the pool, which all transactions share. After its first write, they fail. |
 /// | written | fail with [`Error::Unsupported`] |
 ///
-/// Writes and locking reads never fail for this. To avoid the error, take all locks before the first
-/// plain read, or state [`Isolation::ReadCommitted`].
+/// To avoid the error, take all locks before the first plain read, or state
+/// [`Isolation::ReadCommitted`]. A row that was locked by its key may be locked by it again.
 ///
-/// An upsert and a subquery of the locking query count as plain reads. So do a `CALL` and
-/// [`Db::sqlx`], which also count as writes, and whose own reads aren't checked. A read inside a
-/// trigger isn't noticed.
+/// Writes and locking reads never fail for this: after such a lock, the subqueries of a locking read
+/// take shared locks too. Only a subquery in raw SQL needs its own `LOCK IN SHARE MODE`, or fails.
+///
+/// An upsert, a subquery and the total of a page take the snapshot as a plain read does. So do a
+/// `CALL` and [`Db::sqlx`], which also count as writes, and whose own reads aren't checked. A read
+/// inside a trigger isn't noticed.
 ///
 /// # PostgreSQL
 ///

@@ -50,6 +50,9 @@ fn forced_result(node: &Node) -> Option<bool> {
         Node::Matches(_, _, text) if text.is_empty() => Some(true),
         Node::With(_, node) => forced_result(node),
         Node::Has(_, rows) => forced_result(&rows.node),
+        Node::InQuery(_, select) if !select.is_limited() && select.having.is_none() => {
+            forced_result(&select.rows.node)
+        }
         Node::Not(node) => forced_result(node).map(|result| !result),
         Node::List(operator, nodes) => {
             // One true operand decides an `OR`, and one false operand an `AND`.

@@ -438,6 +438,10 @@ impl Connection {
         if matches!(step, Step::Begin(_)) && self.physical()?.keeps_snapshot() {
             self.snapshot = Some(Snapshot { uses_session: self.has_state, ..Snapshot::default() });
         }
+        if let (Step::RollbackTo(_), Some(snapshot)) = (step, &mut self.snapshot) {
+            // That releases the locks if the savepoint was set before the first read.
+            snapshot.keys.clear();
+        }
         if depth > 0 {
             return Ok(());
         }

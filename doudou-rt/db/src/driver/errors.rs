@@ -113,7 +113,7 @@ pub fn warn_once(text: impl AsRef<str>) {
 /// `subject` must contain no value.
 pub(crate) fn needs_connection(subject: &str) -> Error {
     Error::Unsupported(format!(
-        "`{subject:.100}` would change one session of the pool, which any later operation may get; \
+        "{subject} would change one session of the pool, which any later operation may get; \
          run it and the statements that need it on one `Db::connection`"
     ))
 }

@@ -18,7 +18,12 @@ pub(crate) struct Snapshot {
     pub(crate) calls: BTreeSet<String>,
     /// Whether its queries may depend on the state of their session.
     pub(crate) uses_session: bool,
+    /// The rows that it has locked by their keys. Locking one again makes no snapshot outdated.
+    pub(crate) keys: BTreeSet<RowKey>,
 }
+
+/// The address of a table's shape, and the identity of a key.
+pub(crate) type RowKey = (usize, String);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Age {
@@ -98,8 +103,11 @@ impl Usage {
         } else {
             Lock::None
         };
+        // A lock covers one `SELECT`. One that only reads the result of another needs none.
+        let derived = (0..tokens.len()).filter(|at| is(*at, "FROM") && is(at + 1, "(")).count();
+        let sources = count("FROM JOIN TABLE") - if locks > 0 { derived } else { 0 };
         let reads = Reads {
-            is_plain: count("FROM TABLE") > 0 && count("SELECT TABLE") > locks,
+            is_plain: sources.min(count("SELECT TABLE")) > locks,
             lock,
             may_call: !is_own && !calls_nothing(sql, syntax),
         };

@@ -42,6 +42,7 @@ impl Builder {
         outline: Option<Outline>,
         build: impl Fn() -> Result<Statement>,
     ) -> Result<Statement> {
+        let outline = outline.filter(|_| !self.locks_subqueries);
         let Some(Outline { shape, key, values }) = outline else { return build() };
         let text = self.cached_text(key, || Ok(build()?.text))?;
         debug_assert!(

@@ -107,9 +107,7 @@ pub(crate) fn coerce_stored(value: Bound, column: &Column, ty: &Type) -> Result<
         && !column.may_round
         && decimal::scale(text) > usize::from(*scale)
     {
-        return Err(format!(
-            "it has more than {scale} decimal places; round it, or state the column's `type`"
-        ));
+        return Err(format!("it has more than {scale} decimal places; round it"));
     }
     coerce(value, Some(ty), Purpose::Store)
 }

@@ -60,7 +60,12 @@ impl Builder {
             let query = self.source(select, Content::Results)?.expr(self.total(select)?).take();
             Ok(self.windowed(self.writer(), select, query))
         })
-        .map(|statement| reading(statement, select))
+        .map(|statement| {
+            let mut statement = reading(statement, select);
+            // The total is a subquery.
+            statement.reads.is_plain = true;
+            statement
+        })
     }
 
     /// Selects the rows in any of `ranges`, which follow each other in the order of the query.
@@ -169,7 +174,7 @@ impl Builder {
 
     /// Counts the result rows, ignoring limit and offset.
     fn total(&self, select: &Select) -> Result<SelectStatement> {
-        let mut query = self.source(select, Content::None)?;
+        let mut query = self.locking(self.source(select, Content::None)?);
         if select.groups().is_some() {
             query = Query::select().from_subquery(query, "counted").take();
         }

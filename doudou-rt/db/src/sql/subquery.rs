@@ -1,14 +1,37 @@
 //! Builds the conditions that contain a query.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use sea_query::{BinOper, Expr, ExprTrait as _, Query, SelectStatement};
 
+use super::builder::Builder;
 use super::condition::balanced;
 use super::dialect::fill;
 use super::related::{equal, expose, names};
 use super::scope::Scope;
 use super::select::{Content, Window, window};
+use super::tokens;
 use super::tree::{Function, Node, Projection, Relation, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
+
+impl Builder {
+    /// Returns a subquery with its lock, if [subqueries take one](Self::locks_subqueries).
+    pub(super) fn locking(&self, mut query: SelectStatement) -> SelectStatement {
+        if self.locks_subqueries {
+            query.lock_shared();
+        }
+        query
+    }
+
+    /// Notes whether a raw condition has a subquery that [`Self::locking`] would have locked.
+    pub(super) fn note_raw_subqueries(&self, sql: &str) {
+        if self.locks_subqueries {
+            let tokens = tokens::split(sql, self.dialect.syntax());
+            let count = |words| tokens.iter().filter(|token| token.is(words)).count();
+            self.has_unlocked_subquery.fetch_or(count("SELECT") > count("SHARE UPDATE"), Relaxed);
+        }
+    }
+}
 
 impl Scope<'_> {
     /// Tests whether a related row is among `rows`. The result is never `NULL`.
@@ -52,7 +75,7 @@ impl Scope<'_> {
         let target = self.builder.scope(rows.shape, Some(self.builder.table(rows.shape).into()));
         let mut query = Query::select();
         query.from(self.builder.table_ref(rows.shape)).and_where_option(target.filter(rows)?);
-        Ok((target.columns(relation.target_columns), query))
+        Ok((target.columns(relation.target_columns), self.builder.locking(query)))
     }
 
     pub(super) fn in_query(&self, term: Term, select: &Select) -> Result<Expr> {
@@ -117,7 +140,7 @@ impl Scope<'_> {
         if let Some(offset) = offset {
             query.offset(offset);
         }
-        Ok(query)
+        Ok(self.builder.locking(query))
     }
 }
 

@@ -232,7 +232,9 @@ async fn orders(db: &Db, model: &Model) {
 
     let by_rank = country::RANK.asc().of_parent(city::COUNTRY);
     let rank = |city: &City| model.country(city)?.rank;
-    assert_eq!(ids(db, all().sort(by_rank).for_update()).await, model.sorted(rank));
+    let locked = all().sort(by_rank).for_update().select(city::ID);
+    let found = db.transaction(async |db| db.list(locked).await).await;
+    assert_eq!(found.unwrap(), model.sorted(rank));
 
     let by_rank_of_twin = [by_rank.of_parent(city::TWIN_ID).reverse(), city::SIZE.asc()];
     let expected = model.sorted(|city| {

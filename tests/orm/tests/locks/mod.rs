@@ -2,7 +2,7 @@
 
 mod pairs;
 
-use doudou_db::{Backend, Db, Error, Isolation, Transaction};
+use doudou_db::{Backend, Condition, Db, Error, Isolation, Transaction, children};
 use doudou_orm_tests::clinic_dao::{TABLES, doctor, visit};
 use doudou_orm_tests::reception::App;
 use doudou_orm_tests::reception::api::{ReceptionClient, ReceptionServer};
@@ -101,6 +101,76 @@ async fn after_a_write_only_the_plain_reads_fail() {
         .await
         .unwrap();
         assert_eq!(db.count(doctor::CALLS.eq(1)).await.unwrap(), 2);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_subqueries_of_locking_reads_and_of_writes_see_the_current_rows() {
+    on_mysql(async |db, other| {
+        db.transaction(async |db| {
+            take_snapshot(&db, other).await?;
+            db.patch(2, doctor::CALLS.set(1)).await?;
+            lock(&db, 1).await?;
+
+            let visited = children(visit::DOCTOR_ID).any(visit::ID.gt(0));
+            let idle = doctor::ID.eq(1).and(visited.clone().not());
+            let listed = doctor::ID.in_query(visit::ID.gt(0).select(visit::DOCTOR_ID));
+            for (filter, rows) in [(visited, 1), (listed, 1), (idle, 0)] {
+                assert_eq!(db.list(filter.clone().for_update()).await?.len(), rows);
+                assert_eq!(db.count(filter.clone().for_update()).await?, rows as u64);
+                assert_eq!(db.update_returning(filter, doctor::CALLS.set(2)).await?.len(), rows);
+            }
+            assert_eq!(db.page(visit::all().for_update(), 1, 1).await?.total, 1);
+
+            let raw = doctor::all().and(Condition::raw("id IN (SELECT doctor_id FROM visit)", ()));
+            fails!(db.list(raw.for_update()), Error::Unsupported(_));
+            let count = |lock| {
+                format!("SELECT (SELECT count(*) FROM visit {lock}) FROM doctor LIMIT 1 FOR UPDATE")
+            };
+            fails!(db.query::<i64>(&count(""), ()), Error::Unsupported(_));
+            for sql in [
+                &count("LOCK IN SHARE MODE"),
+                "SELECT count(*) FROM (SELECT id FROM visit FOR UPDATE) AS visits",
+                "SELECT EXISTS (SELECT 1 FROM visit FOR UPDATE)",
+            ] {
+                assert_eq!(db.query::<i64>(sql, ()).await?, [1]);
+            }
+            Ok::<_, Error>(())
+        })
+        .await
+        .unwrap();
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_row_may_be_locked_again_unless_a_rollback_has_released_it() {
+    on_mysql(async |db, other| {
+        db.transaction(async |db| {
+            db.list(doctor::ID.is_in([1, 2]).for_update()).await?;
+            for id in [1, 2, 1] {
+                lock(&db, id).await?;
+                db.count(visit::all()).await?;
+                db.patch(id, doctor::CALLS.increase(1)).await?;
+            }
+            lock(&db, 3).await?;
+            fails!(db.count(visit::all()), Error::Unsupported(_));
+            Ok::<_, Error>(())
+        })
+        .await
+        .unwrap();
+
+        db.transaction(async |db| {
+            let inner = db.transaction(async |db| lock(&db, 1).await.and(lock(&db, 99).await));
+            fails!(inner, Error::NotFound { .. });
+            take_snapshot(&db, other).await?;
+            lock(&db, 1).await?;
+            assert_eq!(db.count(visit::all()).await?, 1);
+            Ok::<_, Error>(())
+        })
+        .await
+        .unwrap();
     })
     .await;
 }

@@ -140,7 +140,7 @@ impl<'a> TableDiff<'a> {
         let advice = rename_advice(suspicion);
         let mut text = format!(
             "{old} has {resemblance} and no field; {advice}; if it is new, give it a `fill`, or add \
-             it in another deployment"
+             it once no version within DB_ROLLBACK_WINDOW uses that column"
         );
         // Without records, a rollback after a rename looks the same.
         if self.situation.role == Role::Unrecorded {

@@ -88,7 +88,7 @@ impl Session<'_> {
     /// Notes one change of the state, which `subject` names in an error.
     fn note_change(&mut self, subject: &str, undo: Option<String>) -> Result<()> {
         if !self.is_pinned {
-            return Err(needs_connection(subject));
+            return Err(needs_connection(&format!("`{subject:.90}`")));
         }
         self.undo_later(undo);
         Ok(())

@@ -183,13 +183,17 @@ pub(super) fn refuse_state(request: &Request) -> Result<()> {
 fn note_state(physical: &mut PostgresPhysical, request: &Request, is_pinned: bool) -> Result<()> {
     let tokens = tokens::split(request.text.as_str(), NUMBERED);
     let Some(state) = State::of(&tokens, &request.values) else { return Ok(()) };
-    if state == State::Listener {
-        let cure = state.cure();
-        return Err(Error::Unsupported(format!("`LISTEN` on a `Db` receives nothing; {cure}")));
-    }
+    let subject = match state {
+        State::Setting => "a setting",
+        State::Lock => "an advisory lock",
+        State::Object => "a temporary object, a cursor or a prepared statement",
+        State::Listener => {
+            let cure = state.cure();
+            return Err(Error::Unsupported(format!("`LISTEN` on a `Db` receives nothing; {cure}")));
+        }
+    };
     if !is_pinned {
-        let words: Vec<_> = tokens.iter().take(2).map(|token| token.text).collect();
-        return Err(needs_connection(&words.join(" ")));
+        return Err(needs_connection(subject));
     }
     physical.has_state = true;
     physical.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");

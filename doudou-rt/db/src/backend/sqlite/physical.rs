@@ -122,7 +122,7 @@ impl SqlitePhysical {
             None if undo.starts_with("DETACH") => "ATTACH",
             None => "CREATE TEMP",
         };
-        Err(Failure::refused(needs_connection(subject)))
+        Err(Failure::refused(needs_connection(&format!("`{subject:.90}`"))))
     }
 
     /// Runs one or more statements.

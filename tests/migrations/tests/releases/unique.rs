@@ -65,7 +65,10 @@ async fn each_version_keeps_its_index_while_it_may_run() {
         assert!(passes_check(url, "2.0.0", tables![after::Login]).await);
         db.insert(named("a")).await.unwrap();
 
-        // A version with the plain index must not leave the running one without any.
+        // A version with the plain index needs distinct rows, although that index has to wait. It
+        // must not leave the running version without any.
+        fails!(release(url, "3.0.0", tables![before::Login]), Error::Schema(_), "duplicate");
+        db.purge_where(login::GONE.eq(true)).await.unwrap();
         release(url, "3.0.0", tables![before::Login]).await.unwrap();
         fails!(db.insert(named("b")), Error::Duplicate(NAME_IDX));
         db.delete::<after::Login>(2).await.unwrap();

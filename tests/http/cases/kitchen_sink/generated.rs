@@ -1056,6 +1056,55 @@ mod json_shapes {
         ], &[])),
         &TEXT,
     ]);
+    pub(super) static T2_GOOD: Shape = Shape::Struct(&[
+        (&["id"], &Shape::Required(&U64)),
+        (&["sku"], &Shape::Required(&FORMATTED)),
+        (&["name"], &Shape::Required(&T4_GOODNAME)),
+        (&["price"], &Shape::Required(&T5_MONEY)),
+        (&["state"], &Shape::Required(&T1_STATE)),
+        (&["tags"], &Shape::Required(&TEXT_LIST)),
+        (&["weightKg"], &Shape::Required(&DOUBLE)),
+        (&["discount"], &Shape::Required(&DECIMAL)),
+        (&["soldSince"], &Shape::Required(&FORMATTED)),
+        (&["changedAt"], &Shape::Required(&FORMATTED)),
+        (&["delivery"], &Shape::Required(&DURATION)),
+        (&["homepage"], &FORMATTED_OPTION),
+        (&["attributes"], &Shape::Required(&ANY_MAP)),
+        (&["stock"], &Shape::Required(&U32_MAP)),
+        (&["parts"], &T2_GOOD_LIST),
+        (&["oldNumber"], &U32),
+    ], &[
+        &T7_DIMENSIONS,
+    ]);
+    pub(super) static U32: Shape = Shape::Integer(0, 4294967295);
+    pub(super) static T2_GOOD_LIST: Shape = Shape::List(&T2_GOOD);
+    pub(super) static T7_DIMENSIONS: Shape = Shape::Struct(&[
+        (&["length"], &Shape::Required(&FLOAT_ARRAY3)),
+        (&["foldable"], &Shape::Required(&BOOL)),
+    ], &[]);
+    pub(super) static BOOL: Shape = Shape::Bool;
+    pub(super) static FLOAT_ARRAY3: Shape = Shape::Length(3, &Shape::List(&FLOAT));
+    pub(super) static FLOAT: Shape = Shape::Float;
+    pub(super) static U32_MAP: Shape = Shape::Map(&U32);
+    pub(super) static ANY_MAP: Shape = Shape::Map(&ANY);
+    pub(super) static ANY: Shape = Shape::Any;
+    pub(super) static FORMATTED_OPTION: Shape = Shape::Optional(&FORMATTED);
+    pub(super) static FORMATTED: Shape = Shape::Formatted;
+    pub(super) static DURATION: Shape = Shape::Struct(&[
+        (&["secs"], &Shape::Required(&Shape::Integer(0, u64::MAX))),
+        (&["nanos"], &Shape::Required(&Shape::Integer(0, 999_999_999))),
+    ], &[]);
+    pub(super) static DECIMAL: Shape = Shape::Decimal(false);
+    pub(super) static T4_GOODNAME: Shape = Shape::Newtype(&TEXT);
+    pub(super) static U64: Shape = Shape::Integer(0, 18446744073709551615);
+    pub(super) static T10_CREATED: Shape = Shape::Newtype(&T2_GOOD);
+    pub(super) static T2_GOOD_MAP: Shape = Shape::Map(&T2_GOOD);
+    pub(super) static T3_PAGEGOOD: Shape = Shape::Struct(&[
+        (&["items"], &Shape::Required(&T2_GOOD_LIST)),
+        (&["total"], &Shape::Required(&U64)),
+        (&["nextPage"], &U32_OPTION),
+    ], &[]);
+    pub(super) static U32_OPTION: Shape = Shape::Optional(&U32);
 }
 
 /// The routes among which the value of a path parameter decides.
@@ -1173,6 +1222,7 @@ impl ShopClient {
             .literal("/goods")
             .query_struct(&query)
             .send()
+            .limit_work(&json_shapes::T3_PAGEGOOD)
     }
 
     /// Finds what many ask for at once.
@@ -1196,6 +1246,7 @@ impl ShopClient {
             .literal("/goods/by-ids")
             .query("ids", &ids)
             .send()
+            .limit_work(&json_shapes::T2_GOOD_MAP)
     }
 
     /// Finds a good.
@@ -1224,6 +1275,7 @@ impl ShopClient {
             .header("accept-language", &language)
             .cookie("currency", &currency)
             .send()
+            .limit_work(&json_shapes::T2_GOOD)
     }
 
     /// Adds a good.
@@ -1253,6 +1305,7 @@ impl ShopClient {
                     good: answer.json()?,
                 })
             })
+            .limit_work(&json_shapes::T10_CREATED)
     }
 
     /// Changes the price.
@@ -1305,6 +1358,7 @@ impl ShopClient {
             .form("name", &name)
             .query("dryRun", &dry_run)
             .send()
+            .limit_work(&json_shapes::T2_GOOD)
     }
 
     /// Takes a good away.

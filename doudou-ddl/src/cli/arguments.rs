@@ -19,7 +19,7 @@ macro_rules! exit_codes {
         "\
 Exit codes:
   0    done, or nothing to do
-  1    drift (`check`), or refused: nothing was changed
+  1    drift (`check`), a refusal, or a change that is left to you
   2    an error: in the structs, the settings or the database
   130  stopped by Ctrl-C
   143  stopped by SIGTERM"

@@ -185,6 +185,25 @@ async fn a_setting_on_the_pool_fails_and_reaches_no_later_operation() {
 }
 
 #[tokio::test]
+async fn a_statement_that_only_resembles_a_setting_runs_on_the_pool() {
+    on_all(TABLES, async |db| {
+        let statements: &[&str] = match db.backend() {
+            Backend::MySql => &["CREATE PROCEDURE hold() SELECT GET_LOCK('a', 0) INTO @held"],
+            Backend::Postgres => &[
+                "CREATE TABLE temp (id int)",
+                "WITH one AS (SELECT 1) INSERT INTO temp TABLE one",
+                "SELECT set_config('work_mem', '8MB', 'yes')",
+            ],
+            _ => &[],
+        };
+        for sql in statements {
+            db.execute(sql, ()).await.unwrap();
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_decimal_is_rounded_only_to_a_stated_scale() {
     on_all(TABLES, async |db| {
         let new = |id: &str, exact| fee::New { id: id.into(), exact: decimal(exact) };

@@ -4,7 +4,6 @@
 //! Two simpler ways would do harm. Locking reads also lock the gaps of an index, so transactions that
 //! lock different rows would deadlock. And `READ COMMITTED` would change all other transactions.
 
-use std::mem::{replace, take};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
@@ -26,10 +25,12 @@ impl Session<'_> {
         self.checkout.connection().ok()?.snapshot.as_mut()
     }
 
-    /// Whether the transaction has a snapshot, so that a query needs [`Self::avoid_old_snapshot`].
+    /// Whether the transaction may have a snapshot, so that a query needs [`Self::avoid_old_snapshot`].
     #[inline]
     pub(super) fn has_snapshot(&mut self) -> bool {
-        self.depth > 0 && self.snapshot().is_some_and(|snapshot| snapshot.age != Age::Untaken)
+        let may_be_taken =
+            |snapshot: &mut Snapshot| snapshot.age != Age::Untaken || !snapshot.calls.is_empty();
+        self.depth > 0 && self.snapshot().is_some_and(may_be_taken)
     }
 
     /// Runs a typed query of the program on the handle `db`, which has a transaction.
@@ -82,27 +83,34 @@ impl Session<'_> {
         usage: Usage,
         sql: &str,
     ) -> Result<()> {
+        let Usage { reads, .. } = usage;
+        let is_outdated = self.snapshot().is_some_and(|snapshot| snapshot.age == Age::Outdated);
+        let may_miss_rows =
+            is_outdated && usage.holds < Holds::Writes && (reads.is_plain || reads.may_call);
+        if !may_miss_rows && reads.lock != Lock::ForUpdate {
+            return Ok(());
+        }
+        self.judge_calls().await?;
         let Some(&mut Snapshot { age, holds, uses_session, .. }) = self.snapshot() else {
             return Ok(());
         };
-        let is_first_lock = usage.reads.lock == Lock::ForUpdate && holds == Holds::Nothing;
-        if is_first_lock && !self.may_have_written().await? {
-            return self.checkout.connection()?.begin_anew().await;
-        }
-        if age != Age::Outdated || !usage.reads.is_plain || usage.holds == Holds::Writes {
+        if !may_miss_rows {
+            if age == Age::Current && holds == Holds::Nothing {
+                self.checkout.connection()?.begin_anew().await?;
+            }
             return Ok(());
         }
 
-        let must_stay = usage.holds == Holds::Locks
-            || uses_session
-            || usage.uses_session
-            || self.may_have_written().await?
-            || usage.reads.may_call && self.calls_stored_function(sql).await?;
-        if must_stay {
+        let calls_function = reads.may_call && self.calls_stored_function(sql).await?;
+        if !reads.is_plain && !calls_function {
+            return Ok(());
+        }
+        let needs_session = uses_session || usage.uses_session || usage.holds == Holds::Locks;
+        if holds == Holds::Writes || needs_session || calls_function {
             return Err(Error::Unsupported(format!(
                 "`{sql:.200}` would miss rows that were committed before this transaction got its \
-                 lock, because a read or an upsert has taken the snapshot earlier; take all locks \
-                 first, or state `Isolation::ReadCommitted` on the outermost transaction"
+                 lock, because a read, a subquery or an upsert has taken the snapshot earlier; take \
+                 all locks first, or state `Isolation::ReadCommitted` on the outermost transaction"
             )));
         }
 
@@ -113,23 +121,27 @@ impl Session<'_> {
         record_wait(start, connection.is_ok());
         self.checkout = Checkout::Pooled(connection?);
         self.depth = 0;
-        Ok(())
+        // An `ALTER TABLE` that waits for this transaction holds the read back. The server sees no
+        // deadlock in that.
+        self.checkout.connection()?.limit_waits_for_ddl().await
     }
 
-    /// Whether the transaction has written rows of the program, or called a function that could.
-    async fn may_have_written(&mut self) -> Result<bool> {
-        let Some(snapshot) = self.snapshot() else { return Ok(false) };
-        // If the search fails or is cancelled, the transaction counts as one that has written.
-        let mut holds = replace(&mut snapshot.holds, Holds::Writes);
-        for sql in take(&mut snapshot.calls) {
-            if holds < Holds::Writes && self.calls_stored_function(&sql).await? {
-                holds = Holds::Writes;
+    /// Notes that the transaction has read and written, if one of its queries has called a stored
+    /// function.
+    async fn judge_calls(&mut self) -> Result<()> {
+        while let Some(snapshot) = self.snapshot()
+            && snapshot.depends_on_calls()
+            && let Some(sql) = snapshot.calls.first().cloned()
+        {
+            let has_called = self.calls_stored_function(&sql).await?;
+            let Some(snapshot) = self.snapshot() else { break };
+            snapshot.calls.remove(&sql);
+            if has_called {
+                snapshot.holds = Holds::Writes;
+                snapshot.age = snapshot.age.max(Age::Current);
             }
         }
-        if let Some(snapshot) = self.snapshot() {
-            snapshot.holds = holds;
-        }
-        Ok(holds == Holds::Writes)
+        Ok(())
     }
 
     async fn calls_stored_function(&mut self, sql: &str) -> Result<bool> {

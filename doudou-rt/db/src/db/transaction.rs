@@ -81,9 +81,14 @@ impl Repeats {
 /// Writes and locking reads never fail for this: after such a lock, the subqueries of a locking read
 /// take shared locks too. Only a subquery in raw SQL needs its own `LOCK IN SHARE MODE`, or fails.
 ///
-/// An upsert, a subquery and the total of a page take the snapshot as a plain read does. So do a
-/// `CALL` and [`Db::sqlx`], which also count as writes, and whose own reads aren't checked. A read
-/// inside a trigger isn't noticed.
+/// A read on that other connection fails with [`Error::LockTimeout`] after five seconds behind an
+/// `ALTER TABLE`.
+///
+/// An upsert, a subquery and the total of a page take the snapshot as a plain read does, also in the
+/// first locking query. So do a stored function, a `CALL` and [`Db::sqlx`]. These three also count as
+/// writes, as does raw SQL such as `SET`. The ORM doesn't see the statements of procedures, of sqlx,
+/// of triggers and of views. A write of a view's function is committed when its transaction begins
+/// anew.
 ///
 /// # PostgreSQL
 ///

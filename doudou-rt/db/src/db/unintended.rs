@@ -30,7 +30,7 @@ pub(super) fn refuse_widened(operation: Operation, rows: &Rows) -> Result<()> {
         return Ok(());
     }
     Err(Error::invalid(format!(
-        "an empty list or text makes `{operation}` match every row of `{}`; test for it first, and \
+        "an empty list, text or pattern makes `{operation}` match every row of `{}`; test for it first, and \
          pass `Condition::every_row()` if that is meant",
         rows.shape.name()
     )))

@@ -478,6 +478,11 @@ impl Connection {
         Ok(())
     }
 
+    /// See [`PhysicalConnection::limit_waits_for_ddl`].
+    pub(crate) async fn limit_waits_for_ddl(&mut self) -> Result<()> {
+        self.attempt(WorkKind::Other, |physical| physical.limit_waits_for_ddl()).await
+    }
+
     /// Prepares for statements of other code. The next [`Self::roll_back`] takes it back.
     pub(crate) async fn lend(&mut self) -> Result<()> {
         if !self.physical()?.keeps_session() {

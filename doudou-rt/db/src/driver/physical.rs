@@ -208,6 +208,11 @@ pub(crate) trait PhysicalConnection: Any + Send {
         Box::pin(async { Ok(()) })
     }
 
+    /// Makes all later statements of the session fail after five seconds behind a change of a table.
+    fn limit_waits_for_ddl(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Notes a query of the program in the open transaction. Fails if its lock wouldn't hold.
     fn note_query(&mut self, _query: &Statement) -> Result<()> {
         Ok(())

@@ -176,6 +176,75 @@ async fn a_row_may_be_locked_again_unless_a_rollback_has_released_it() {
 }
 
 #[tokio::test]
+async fn no_raw_read_takes_or_uses_the_snapshot_unnoticed() {
+    on_mysql(async |db, other| {
+        let function = "CREATE FUNCTION visits() RETURNS int READS SQL DATA \
+                        RETURN (SELECT count(*) FROM visit)";
+        db.execute(function, ()).await.unwrap();
+        for (sql, is_plain) in [
+            ("SELECT visits()", true),
+            ("SELECT n FROM (SELECT count(*) AS n FROM visit) AS a FOR UPDATE", true),
+            ("SELECT count(*) FROM (SELECT id FROM doctor LIMIT 1 FOR UPDATE) AS a, visit", true),
+            ("SELECT count(*) FROM visit UNION (SELECT id FROM doctor LIMIT 1 FOR UPDATE)", true),
+            ("EXPLAIN SELECT * FROM doctor WHERE id = 2", true),
+            ("SELECT EXTRACT(YEAR FROM now()) FROM DUAL", false),
+        ] {
+            for reads_first in [true, false] {
+                let last = db.transaction(async |db| {
+                    db.patch(2, doctor::CALLS.increase(1)).await?;
+                    if reads_first {
+                        db.execute(sql, ()).await?;
+                        lock(&db, 1).await?;
+                        db.count(visit::all()).await
+                    } else {
+                        db.count(visit::all()).await?;
+                        lock(&db, 1).await?;
+                        db.execute(sql, ()).await
+                    }
+                });
+                let is_refused = matches!(last.await, Err(Error::Unsupported(_)));
+                assert_eq!(is_refused, is_plain, "{sql}, first: {reads_first}");
+            }
+        }
+
+        let count = db.transaction(async |db| {
+            lock(&db, 2).await?;
+            take_snapshot(&db, other).await?;
+            lock(&db, 1).await?;
+            db.execute("SELECT SQL_CALC_FOUND_ROWS id FROM visit LIMIT 0", ()).await
+        });
+        fails!(count, Error::Unsupported(_));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_read_beside_its_transaction_gives_way_to_a_change_of_the_table() {
+    on_mysql(async |db, other| {
+        let (has_locks, may_alter) = tokio::sync::oneshot::channel();
+        let other_pool = other.clone();
+        let alter = tokio::spawn(async move {
+            may_alter.await.unwrap();
+            other_pool.execute("ALTER TABLE visit ADD note int", ()).await
+        });
+        let check = db.transaction(async |db| {
+            lock(&db, 2).await?;
+            db.count(visit::all()).await?;
+            lock(&db, 1).await?;
+            has_locks.send(()).unwrap();
+            // The reads succeed until the change has reached the server.
+            loop {
+                db.count(visit::all()).await?;
+            }
+        });
+        let check: doudou_db::Result<()> = check.await;
+        assert!(matches!(check, Err(Error::LockTimeout)), "{check:?}");
+        alter.await.unwrap().unwrap();
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn the_write_of_a_stored_function_is_not_rolled_back_for_a_new_snapshot() {
     on_mysql(async |db, other| {
         let function = "CREATE FUNCTION ring_doctor() RETURNS int DETERMINISTIC MODIFIES SQL DATA \
@@ -187,6 +256,16 @@ async fn the_write_of_a_stored_function_is_not_rolled_back_for_a_new_snapshot() 
             lock(&db, 1).await?;
             fails!(db.count(visit::all()), Error::Unsupported(_));
             Ok::<_, Error>(())
+        })
+        .await
+        .unwrap();
+        assert_eq!(db.one(doctor::ID.eq(2)).await.unwrap().calls, 7);
+
+        db.patch(2, doctor::CALLS.set(0)).await.unwrap();
+        db.execute("CREATE VIEW ring AS SELECT ring_doctor() AS rung", ()).await.unwrap();
+        db.transaction(async |db| {
+            db.query::<i64>("SELECT rung FROM ring", ()).await?;
+            lock(&db, 1).await
         })
         .await
         .unwrap();

@@ -48,6 +48,7 @@ pub(super) struct MySqlPhysical {
     /// Whether other code may have changed `autocommit` or `completion_type` since the last
     /// transaction ended.
     pub(super) is_distrusted: bool,
+    limits_waits_for_ddl: bool,
     pub(super) role: Option<Role>,
     pub(super) fence: Option<Fence>,
     /// The statements that clear the session state of the current user.
@@ -76,6 +77,7 @@ impl MySqlPhysical {
             transaction: None,
             writes_latest: false,
             is_distrusted: false,
+            limits_waits_for_ddl: false,
             role: None,
             fence: None,
             undo: BTreeSet::new(),
@@ -285,13 +287,24 @@ impl PhysicalConnection for MySqlPhysical {
 
     fn begin_anew(&mut self, depth: usize) -> Attempt<'_, ()> {
         Box::pin(async move {
-            let steps = [Step::Rollback, Step::Begin(None)];
+            // A rollback would lose a write that couldn't be seen, as that of a view's function.
+            let steps = [Step::Commit, Step::Begin(None)];
             for step in steps.into_iter().chain((1..depth).map(Step::Savepoint)) {
                 // After any failure, a further statement might run outside a transaction.
                 self.control(step).await.map_err(|failure| Failure {
                     damage: failure.damage.max(Damage::Transaction),
                     ..failure
                 })?;
+            }
+            Ok(())
+        })
+    }
+
+    fn limit_waits_for_ddl(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async move {
+            if !self.limits_waits_for_ddl {
+                self.send("SET lock_wait_timeout = 5").await?;
+                self.limits_waits_for_ddl = true;
             }
             Ok(())
         })

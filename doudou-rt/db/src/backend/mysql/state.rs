@@ -12,6 +12,8 @@ use crate::sql::tokens::{Kind, Token, is_at};
 
 pub(super) const RELEASE_LOCKS: &str = "DO RELEASE_ALL_LOCKS()";
 
+const GLOBAL: &str = "GLOBAL PERSIST PERSIST_ONLY";
+
 const OTHER_ZONE: &str = "`SET time_zone` would shift the times that the ORM reads and writes; set \
     DB_TIME_ZONE or `time_zone=` in the URL, or convert single values with `CONVERT_TZ`";
 
@@ -42,9 +44,13 @@ pub(super) fn note(
         session.note_change(tokens[0].text, None)?;
     } else if is(0, "CREATE") && (is(1, "TEMPORARY") || is(1, "OR") && is(3, "TEMPORARY")) {
         session.note_change("CREATE TEMPORARY", None)?;
+    } else if is(0, "CREATE ALTER") {
+        // The body of a routine, a trigger or an event doesn't run now.
+        return Ok(());
     }
 
     let is_set = is(0, "SET") && !is(1, "STATEMENT PASSWORD DEFAULT");
+    let mut is_global = false;
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate().skip(1) {
         depth += i32::from(token.text == "(") - i32::from(token.text == ")");
@@ -60,7 +66,11 @@ pub(super) fn note(
                 session.undo_later(undo);
             }
         } else if begins_assignment {
-            session.note_assignment(&tokens[at..])?;
+            // The keyword of a scope also holds for the following assignments.
+            is_global = token.is(GLOBAL) || is_global && !token.is("@ SESSION LOCAL");
+            if !is_global {
+                session.note_assignment(&tokens[at..])?;
+            }
         } else if token.text.eq_ignore_ascii_case("GET_LOCK") && is(at + 1, "(") {
             session.note_change("GET_LOCK", Some(RELEASE_LOCKS.to_owned()))?;
         }
@@ -108,7 +118,7 @@ impl Session<'_> {
         let Some(name) = rest.iter().find(|token| !token.is("@ . SESSION LOCAL")) else {
             return Ok(());
         };
-        if name.is("GLOBAL PERSIST PERSIST_ONLY") {
+        if name.is(GLOBAL) {
             return Ok(());
         }
         if name.name().as_deref() == Some("time_zone") {

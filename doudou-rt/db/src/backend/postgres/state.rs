@@ -28,7 +28,7 @@ impl State {
             Some(Self::Listener)
         } else if creates_object(tokens) {
             Some(Self::Object)
-        } else if is(0, "CREATE GRANT REVOKE") {
+        } else if is(0, "CREATE ALTER DROP COMMENT GRANT REVOKE") {
             // These may name a function without calling it.
             None
         } else if has_pair(tokens, SESSION_LOCKS, "(") {
@@ -62,7 +62,9 @@ fn creates_object(tokens: &[Token<'_>]) -> bool {
     let is = |at, list| is_at(tokens, at, list);
     let has = |first, second| has_pair(tokens, first, second);
     let is_temporary = is(0, "CREATE") && has("CREATE REPLACE LOCAL GLOBAL", "TEMP TEMPORARY")
-        || is(0, "SELECT WITH") && has("INTO LOCAL GLOBAL", "TEMP TEMPORARY")
+        || is(0, "SELECT WITH")
+            && has("INTO LOCAL GLOBAL", "TEMP TEMPORARY")
+            && !has("INSERT MERGE", "INTO")
         || is(0, "CREATE") && has("TABLE VIEW FUNCTION SEQUENCE EXISTS", "pg_temp");
     is(0, "PREPARE")
         || is(0, "DECLARE") && has("WITH", "HOLD")
@@ -83,7 +85,7 @@ fn changes_setting(tokens: &[Token<'_>], values: &[Value]) -> bool {
 /// `call` start at the opening parenthesis.
 fn is_local(call: &[Token<'_>], values: &[Value]) -> bool {
     let Some(argument) = last_argument(call) else { return false };
-    if argument.is("true 'true' 't' 'on'") {
+    if argument.is("true 'true' 't' 'on' 'yes' 'y' '1'") {
         return true;
     }
     let Some(value) = bound_value(argument.text, values) else { return false };

@@ -12,7 +12,7 @@ use super::{BoxError, Error, Problem, ProblemType};
 /// there is one. All other causes are logged and hidden.
 pub fn of_cause<E: ProblemType + std::error::Error>(error: &E, cause: &dyn Any) -> Problem {
     let Some(problem) = visible_problem(cause) else { return Problem::internal(error) };
-    let fields = problem.get::<serde_json::Value>("errors");
+    let fields = problem.get::<Vec<serde_json::Value>>("errors");
     let problem = match E::from_problem(problem) {
         Ok(variant) => variant.to_problem(),
         Err(problem) => return problem,

@@ -37,12 +37,12 @@ impl From<Problem> for Errors {
         let member = |name| problem.get::<String>(name).unwrap_or_default();
         let detail = problem.detail.as_deref().unwrap_or(&problem.title);
         let (subject, message) = match (problem.code(), problem.get("subject")) {
-            _ if !errors.is_empty() => return Self { errors },
-            (_, Some(subject)) => (subject, detail),
-            (Some("NotFound"), _) => (member("table").replace("user", "profile"), "not found"),
             (Some("Duplicate"), _) => {
                 (member("index").replace("_idx", ""), "has already been taken")
             }
+            _ if !errors.is_empty() => return Self { errors },
+            (_, Some(subject)) => (subject, detail),
+            (Some("NotFound"), _) => (member("table").replace("user", "profile"), "not found"),
             (Some("WrongPassword"), _) => ("credentials".into(), "invalid"),
             _ if problem.status == 401 => ("token".into(), detail),
             _ => ("body".into(), detail),

@@ -4,7 +4,6 @@
 //! Two simpler ways would do harm. Locking reads also lock the gaps of an index, so transactions that
 //! lock different rows would deadlock. And `READ COMMITTED` would change all other transactions.
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use sea_query::BinOper;
@@ -42,19 +41,11 @@ impl Session<'_> {
     ) -> Result<Fetched> {
         let mut query = build(&self.builder)?;
         let mut keys = Vec::new();
-        if let Some(snapshot) = self.snapshot() {
-            let is_outdated = snapshot.age == Age::Outdated;
-            if query.reads.lock == Lock::ForUpdate {
-                keys = select.map_or_default(locked_keys);
-            }
-            let holds_lock = !keys.is_empty() && keys.iter().all(|key| snapshot.keys.contains(key));
-
-            if is_outdated && query.reads.is_plain && query.reads.lock != Lock::None {
-                self.builder.locks_subqueries = true;
-                query = build(&self.builder)?;
-                query.reads.is_plain = self.builder.has_unlocked_subquery.load(Relaxed);
-            }
-            if holds_lock {
+        if query.reads.lock == Lock::ForUpdate
+            && let Some(snapshot) = self.snapshot()
+        {
+            keys = select.map_or_default(locked_keys);
+            if !keys.is_empty() && keys.iter().all(|key| snapshot.keys.contains(key)) {
                 query.reads.lock = Lock::Other;
             }
         }
@@ -109,8 +100,8 @@ impl Session<'_> {
         if holds == Holds::Writes || needs_session || calls_function {
             return Err(Error::Unsupported(format!(
                 "`{sql:.200}` would miss rows that were committed before this transaction got its \
-                 lock, because a read, a subquery or an upsert has taken the snapshot earlier; take \
-                 all locks first, or state `Isolation::ReadCommitted` on the outermost transaction"
+                 lock, because the snapshot is older; take all locks first, in queries without a \
+                 subquery, or state `Isolation::ReadCommitted` on the outermost transaction"
             )));
         }
 

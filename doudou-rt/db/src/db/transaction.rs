@@ -78,8 +78,8 @@ impl Repeats {
 /// To avoid the error, take all locks before the first plain read, or state
 /// [`Isolation::ReadCommitted`]. A row that was locked by its key may be locked by it again.
 ///
-/// Writes and locking reads never fail for this: after such a lock, the subqueries of a locking read
-/// take shared locks too. Only a subquery in raw SQL needs its own `LOCK IN SHARE MODE`, or fails.
+/// Writes and locking reads never fail for this. But a lock doesn't extend to a subquery, such as that
+/// of `has`, `any` or a page's total. So after a late lock, a locking read with one fails too.
 ///
 /// A read on that other connection fails with [`Error::LockTimeout`] after five seconds behind an
 /// `ALTER TABLE`.

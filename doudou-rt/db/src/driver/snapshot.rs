@@ -55,6 +55,7 @@ pub(crate) struct Usage {
     pub(crate) reads: Reads,
     pub(crate) holds: Holds,
     pub(crate) uses_session: bool,
+    may_release_locks: bool,
 }
 
 impl Usage {
@@ -63,6 +64,7 @@ impl Usage {
         reads: Reads { is_plain: true, lock: Lock::None, may_call: false },
         holds: Holds::Writes,
         uses_session: true,
+        may_release_locks: true,
     };
 
     pub(crate) fn of(statement: &Statement) -> Self {
@@ -76,7 +78,7 @@ impl Usage {
 
     fn of_query(reads: Reads) -> Self {
         let holds = if reads.lock == Lock::None { Holds::Nothing } else { Holds::Locks };
-        Self { reads, holds, uses_session: false }
+        Self { reads, holds, uses_session: false, may_release_locks: false }
     }
 
     /// Judges raw SQL by its words. `is_own` says that doudou wrote it.
@@ -98,7 +100,8 @@ impl Usage {
         }
         if !is(0, "SELECT WITH TABLE VALUES (") || tokens::writes(tokens) {
             let holds = if is_own { Holds::Locks } else { Holds::Writes };
-            return Self { holds, ..Self::of_query(Reads::default()) };
+            let may_release_locks = is(0, "ROLLBACK");
+            return Self { holds, may_release_locks, ..Self::of_query(Reads::default()) };
         }
 
         let has_pair =
@@ -164,7 +167,11 @@ impl Snapshot {
     }
 
     /// Notes a statement that is about to run.
-    pub(super) fn note(&mut self, Usage { reads, holds, uses_session }: Usage, sql: &str) {
+    pub(super) fn note(&mut self, usage: Usage, sql: &str) {
+        let Usage { reads, holds, uses_session, may_release_locks } = usage;
+        if may_release_locks {
+            self.keys.clear();
+        }
         if reads.is_plain && self.age == Age::Untaken {
             self.age = Age::Current;
         }

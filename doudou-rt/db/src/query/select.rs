@@ -161,6 +161,9 @@ impl<T, R> Query<T, R> {
     /// Later reads see all that was committed before the lock was granted; see
     /// [the rules for MySQL](crate::Transaction#mysql-and-mariadb). Outside a transaction, the query
     /// fails with `Error::Unsupported`.
+    ///
+    /// The query's own subqueries may see older rows, on any server. So lock a parent in one query,
+    /// and check its children in another.
     pub fn for_update(mut self) -> Self {
         self.0.for_update = true;
         self

@@ -56,11 +56,9 @@ pub(crate) struct Builder {
     pub(crate) has_raw_arguments: AtomicBool,
     /// Whether its operation runs on a test's SQLite, in place of the program's server.
     pub(crate) is_stand_in: bool,
-    /// Whether the subqueries that it builds take shared locks. On MySQL, they otherwise read the
+    /// Whether the subqueries of conditions take shared locks. On MySQL, they otherwise read the
     /// transaction's snapshot, also in a locking query.
     pub(crate) locks_subqueries: bool,
-    /// Whether it has built one without a lock all the same, because that is raw SQL.
-    pub(crate) has_unlocked_subquery: AtomicBool,
     /// The tables of its statements that may have narrow columns; see [`Self::note_table`].
     pub(super) unchecked_widths: Mutex<Vec<&'static Shape>>,
 }
@@ -130,7 +128,6 @@ impl Builder {
             has_raw_arguments: false.into(),
             is_stand_in: false,
             locks_subqueries: false,
-            has_unlocked_subquery: false.into(),
             unchecked_widths: Mutex::default(),
         }
     }
@@ -148,7 +145,6 @@ impl Builder {
         self.has_raw_query = false.into();
         self.has_raw_arguments = false.into();
         self.locks_subqueries = false;
-        self.has_unlocked_subquery = false.into();
         self.unchecked_widths = Mutex::default();
     }
 

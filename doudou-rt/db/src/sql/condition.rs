@@ -282,10 +282,7 @@ impl Scope<'_> {
             Node::Search(search) => self.search(search)?.condition,
             Node::Declared(sql) => self.declared(sql),
             Node::Indexed(part) => self.indexed(part)?,
-            Node::Raw(sql, values) => {
-                self.builder.note_raw_subqueries(sql);
-                self.raw_sql(sql, values)?
-            }
+            Node::Raw(sql, values) => self.raw_sql(sql, values)?,
             Node::With(formula, node) => {
                 self.computing(std::slice::from_ref(formula))?.node(node)?
             }

@@ -105,7 +105,7 @@ impl Builder {
             }
             query.and_where_option(scope.visible(with_deleted)?);
         }
-        Ok(self.locking(query))
+        Ok(query)
     }
 }
 

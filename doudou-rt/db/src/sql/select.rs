@@ -174,7 +174,7 @@ impl Builder {
 
     /// Counts the result rows, ignoring limit and offset.
     fn total(&self, select: &Select) -> Result<SelectStatement> {
-        let mut query = self.locking(self.source(select, Content::None)?);
+        let mut query = self.source(select, Content::None)?;
         if select.groups().is_some() {
             query = Query::select().from_subquery(query, "counted").take();
         }

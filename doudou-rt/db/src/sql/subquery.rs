@@ -1,7 +1,5 @@
 //! Builds the conditions that contain a query.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use sea_query::{BinOper, Expr, ExprTrait as _, Query, SelectStatement};
 
 use super::builder::Builder;
@@ -10,26 +8,16 @@ use super::dialect::fill;
 use super::related::{equal, expose, names};
 use super::scope::Scope;
 use super::select::{Content, Window, window};
-use super::tokens;
 use super::tree::{Function, Node, Projection, Relation, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
 
 impl Builder {
     /// Returns a subquery with its lock, if [subqueries take one](Self::locks_subqueries).
-    pub(super) fn locking(&self, mut query: SelectStatement) -> SelectStatement {
+    fn locking(&self, mut query: SelectStatement) -> SelectStatement {
         if self.locks_subqueries {
             query.lock_shared();
         }
         query
-    }
-
-    /// Notes whether a raw condition has a subquery that [`Self::locking`] would have locked.
-    pub(super) fn note_raw_subqueries(&self, sql: &str) {
-        if self.locks_subqueries {
-            let tokens = tokens::split(sql, self.dialect.syntax());
-            let count = |words| tokens.iter().filter(|token| token.is(words)).count();
-            self.has_unlocked_subquery.fetch_or(count("SELECT") > count("SHARE UPDATE"), Relaxed);
-        }
     }
 }
 

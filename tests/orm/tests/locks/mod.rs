@@ -106,7 +106,7 @@ async fn after_a_write_only_the_plain_reads_fail() {
 }
 
 #[tokio::test]
-async fn the_subqueries_of_locking_reads_and_of_writes_see_the_current_rows() {
+async fn after_a_late_lock_a_subquery_is_right_in_a_write_and_fails_in_a_read() {
     on_mysql(async |db, other| {
         db.transaction(async |db| {
             take_snapshot(&db, other).await?;
@@ -117,11 +117,11 @@ async fn the_subqueries_of_locking_reads_and_of_writes_see_the_current_rows() {
             let idle = doctor::ID.eq(1).and(visited.clone().not());
             let listed = doctor::ID.in_query(visit::ID.gt(0).select(visit::DOCTOR_ID));
             for (filter, rows) in [(visited, 1), (listed, 1), (idle, 0)] {
-                assert_eq!(db.list(filter.clone().for_update()).await?.len(), rows);
-                assert_eq!(db.count(filter.clone().for_update()).await?, rows as u64);
+                fails!(db.list(filter.clone().for_update()), Error::Unsupported(_));
+                fails!(db.count(filter.clone().for_update()), Error::Unsupported(_));
                 assert_eq!(db.update_returning(filter, doctor::CALLS.set(2)).await?.len(), rows);
             }
-            assert_eq!(db.page(visit::all().for_update(), 1, 1).await?.total, 1);
+            fails!(db.page(visit::all().for_update(), 1, 1), Error::Unsupported(_));
 
             let raw = doctor::all().and(Condition::raw("id IN (SELECT doctor_id FROM visit)", ()));
             fails!(db.list(raw.for_update()), Error::Unsupported(_));
@@ -171,6 +171,16 @@ async fn a_row_may_be_locked_again_unless_a_rollback_has_released_it() {
         })
         .await
         .unwrap();
+
+        let count = db.transaction(async |db| {
+            db.execute("SAVEPOINT unlocked", ()).await?;
+            lock(&db, 1).await?;
+            db.execute("ROLLBACK TO unlocked", ()).await?;
+            db.count(visit::all()).await?;
+            lock(&db, 1).await?;
+            db.count(visit::all()).await
+        });
+        fails!(count, Error::Unsupported(_));
     })
     .await;
 }

@@ -44,7 +44,7 @@ pub(super) fn note(
         session.note_change(tokens[0].text, None)?;
     } else if is(0, "CREATE") && (is(1, "TEMPORARY") || is(1, "OR") && is(3, "TEMPORARY")) {
         session.note_change("CREATE TEMPORARY", None)?;
-    } else if is(0, "CREATE ALTER") {
+    } else if is(0, "CREATE ALTER") && !is(1, "TABLE") {
         // The body of a routine, a trigger or an event doesn't run now.
         return Ok(());
     }

@@ -25,7 +25,7 @@ $ curl localhost:6060/go-doudou/openapi.json | grep -o '"4[02][02]"' | sort -u
 $ curl -w ' %{http_code}' localhost:6060/profiles/grace
 {"errors":{"profile":["not found"]}} 404
 $ curl -w ' %{http_code}' -X PUT localhost:6060/user -H "$ADA" --json "{\"user\": {\"image\": \"$(printf '%03000d' 0)\"}}"
-{"errors":{"body":["…image…"]}} 422
+{"errors":{"image":["it is …long…"]}} 422
 $ curl localhost:6060/user -H 'Authorization: Token a.b.c'
 {"errors":{"token":[…]}}
 $ for n in $(seq 200); do echo "url=localhost:6060/articles"; done | curl -K - -H "$ADA" --json '{"article": {"title": "t", "description": "d", "body": "b", "tagList": ["a", "b"]}}' | grep -o slug | wc -l

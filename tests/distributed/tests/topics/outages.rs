@@ -40,7 +40,11 @@ async fn uncommitted_reads_are_refused() {
         owner.sync(TABLES).await.unwrap();
         options.pool_size = 1;
         let db = Db::connect_with(options).await.unwrap();
-        db.execute("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", ()).await.unwrap();
+        // Other tests share the server's default, and only a routine can change a pooled session.
+        let set =
+            "CREATE PROCEDURE dirty() SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED";
+        db.execute(set, ()).await.unwrap();
+        db.execute("CALL dirty()", ()).await.unwrap();
         let refusal = format!("{:?}", NOTES.stream(&db, 1, None).await.unwrap_err());
         assert!(refusal.contains("topics need READ COMMITTED"), "{refusal}");
     }

@@ -13,7 +13,7 @@ use crate::sql::{Effect, Lock, Reads, Statement};
 const SESSION_WORDS: &str = "@ GET_LOCK RELEASE_LOCK SQL_CALC_FOUND_ROWS FOUND_ROWS ROW_COUNT \
                              LAST_INSERT_ID CONNECTION_ID";
 
-/// What a transaction has done so far.
+/// The reads, locks and writes of a transaction so far.
 #[derive(Default)]
 pub(crate) struct Snapshot {
     pub(crate) age: Age,
@@ -39,7 +39,7 @@ pub(crate) enum Age {
     Outdated,
 }
 
-/// What a rollback would undo.
+/// The effects of a transaction that a rollback would undo.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Holds {
     #[default]
@@ -49,7 +49,7 @@ pub(crate) enum Holds {
     Writes,
 }
 
-/// What one statement adds to a [`Snapshot`].
+/// The reads, locks and writes that one statement adds to a [`Snapshot`].
 #[derive(Clone, Copy)]
 pub(crate) struct Usage {
     pub(crate) reads: Reads,

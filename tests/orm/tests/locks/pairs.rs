@@ -90,7 +90,7 @@ impl Script {
     }
 }
 
-/// What the pairs of one seed have done.
+/// The outcomes of the pairs of one seed.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     /// The pairs that have both committed a visit of one doctor.

@@ -61,6 +61,24 @@ impl Kind {
         self == Self::MySql
     }
 
+    /// Whether every server takes `item` and `ITEM` for one table.
+    #[must_use]
+    pub fn folds_table_names(self) -> bool {
+        self == Self::Sqlite
+    }
+
+    /// Returns the namespace in which a server with default settings creates tables, if it has any.
+    #[must_use]
+    pub fn default_namespace(self) -> Option<&'static str> {
+        (self == Self::Postgres).then_some("public")
+    }
+
+    /// Returns the number of bytes to which a server cuts a name, if it does.
+    #[must_use]
+    pub fn longest_name(self) -> Option<usize> {
+        (self == Self::Postgres).then_some(crate::postgres::names::LONGEST)
+    }
+
     /// Whether a generated column may depend on the time zone of the session that computes it.
     #[must_use]
     pub fn computes_in_session_zone(self) -> bool {

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
+use crate::Kind;
 use crate::declared::{Table, TableName};
 
 /// A database's rule for the letter case of names.
@@ -60,6 +61,15 @@ pub struct Naming {
 }
 
 impl Naming {
+    /// Returns the rules of a server with default settings.
+    pub(crate) fn by_default(kind: Kind) -> Self {
+        Self {
+            home: kind.default_namespace().map(str::to_owned),
+            case: if kind.folds_table_names() { Case::AsciiInsensitive } else { Case::Sensitive },
+            longest: kind.longest_name(),
+        }
+    }
+
     /// Returns the rules of a database without namespaces, which cuts no name.
     pub(crate) const fn flat(case: Case) -> Self {
         Self { home: None, case, longest: None }

@@ -123,6 +123,25 @@ async fn development_an_empty_table_and_diff_announce_the_refusal() {
 }
 
 #[tokio::test]
+async fn diff_recognises_a_table_under_any_spelling_that_its_database_accepts() {
+    on_all(async |shop| {
+        let long = format!("{:_<63}", "item");
+        let spellings = match shop.kind {
+            Kind::MySql => return,
+            Kind::Postgres => {
+                [format!("name = '{long}a'"), format!("name = '{long}', schema = 'public'")]
+            }
+            Kind::Sqlite => ["name = 'item'".to_owned(), "name = 'ITEM'".to_owned()],
+        };
+        let [old, new] = spellings
+            .map(|names| shop.tables(&product(&format!("#[dd({names})]").replace('\'', "\""))));
+        let changes = compare_with(shop.kind, &old, "1.0", &new, BTreeSet::new()).differences;
+        assert!(changes.is_empty(), "{changes:?}");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_foreign_key_does_not_silently_mean_other_rows() {
     on_all(async |shop| {
         let structs = |column: &str| {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::Kind;
 use crate::declared::Table;
-use crate::naming::{Case, Naming};
+use crate::naming::Naming;
 use crate::plan::Options;
 use crate::release::bridge::{self, Bridge, Late, Obstacles, Situation};
 use crate::release::facts::Facts;
@@ -28,7 +28,8 @@ pub struct Comparison {
 }
 
 /// Returns the schema changes from the tables `old` to the tables `new`, each with its verdict,
-/// assuming that the old version is still running. The verdicts call that version `old_name`.
+/// assuming that the old version is still running, on a server with default settings. The verdicts
+/// call that version `old_name`.
 #[must_use]
 pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<Difference> {
     compare_with(kind, old, old_name, new, BTreeSet::new()).differences
@@ -44,13 +45,12 @@ pub fn compare_with(
     new: &[Table],
     numbered_enums: BTreeSet<(String, String)>,
 ) -> Comparison {
-    // Without a server, only equal names are known to mean the same table.
-    let naming = Naming::flat(Case::Sensitive);
+    let naming = Naming::by_default(kind);
 
     // Assume a database that has exactly the old tables, and a record of only the old version.
     let actual: Vec<_> = old.iter().map(without_history).collect();
-    let version =
-        Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
+    let version = Version::with_naming(&naming, "", old_name, kind, old, Duration::ZERO);
+    let version = Version { needed_for: None, ..version };
     let mut new = new.to_vec();
     choose_former_names(&naming, &mut new, &actual);
     let records = Records { versions: vec![version.clone()], ..Records::default() };

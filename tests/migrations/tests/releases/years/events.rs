@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use doudou_schema::release::{Role, compare_with};
+use doudou_test_support::mysql_server::all_ignore_case;
 
 use super::model::{Build, Year};
 use super::probes::Probe;
@@ -104,8 +105,11 @@ impl Year {
         let breaking = findings.iter().find(|found| {
             found.is_refusal() && (found.check == "unsafe-change" || !self.rows.is_empty())
         });
-        // `doudou diff` knows neither the rows, nor other versions, nor attached objects.
-        let is_predictable = self.is_settled() && !self.has_violating_rows(&build);
+        // `doudou diff` knows neither the rows, nor other versions, nor the server's settings.
+        let depends_on_server =
+            all_ignore_case() && (base.structs.is_respelled || build.structs.is_respelled);
+        let is_predictable =
+            self.is_settled() && !self.has_violating_rows(&build) && !depends_on_server;
         let columns = self.database.columns();
         self.builds.push(Arc::clone(&build));
         let mut outcome = self.start_somehow(&build);

@@ -104,7 +104,7 @@ async fn counts(queue: &Queue) -> doudou_db::Result<Vec<Count>> {
     if !queue.exists().await? {
         return Ok(Vec::new());
     }
-    let counts = queue.counts().await?;
+    let counts = queue.backlog().await?;
     Ok(if counts.is_empty() { vec![Count::default()] } else { counts })
 }
 

@@ -70,14 +70,22 @@ impl Queue {
 
     /// Counts the jobs of each kind that is stored or runs here.
     pub(crate) async fn counts(&self) -> doudou_db::Result<Vec<Count>> {
-        let mut counts = self.store.counts().await?;
+        Ok(self.with_own_kinds(self.store.counts().await?))
+    }
+
+    /// Like [`Self::counts`], without the completed jobs, of which there may be millions.
+    pub(crate) async fn backlog(&self) -> doudou_db::Result<Vec<Count>> {
+        Ok(self.with_own_kinds(self.store.backlog().await?))
+    }
+
+    fn with_own_kinds(&self, mut counts: Vec<Count>) -> Vec<Count> {
         for kind in self.worker.kinds() {
             if !counts.iter().any(|count| count.kind == kind) {
                 counts.push(Count { kind: kind.to_owned(), ..Count::default() });
             }
         }
         counts.sort_by(|a, b| a.kind.cmp(&b.kind));
-        Ok(counts)
+        counts
     }
 }
 

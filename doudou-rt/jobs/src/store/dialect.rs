@@ -32,6 +32,8 @@ pub(super) struct Dialect {
     /// Whether statements need index hints. Without one, the server would scan all rows of a small
     /// table, and wait for rows that open transactions have inserted.
     pub(super) forces_indexes: bool,
+    /// Whether `DISTINCT` skips from one value of an index to the next, instead of reading them all.
+    pub(super) skips_in_index: bool,
     /// The statement that applies session settings at the beginning of a worker's transaction. Its
     /// argument is `true` if the transaction need not survive a crash of the database server.
     pub(super) tune: Option<&'static str>,
@@ -69,6 +71,7 @@ const POSTGRES: Dialect = Dialect {
     has_arrays: true,
     has_least: true,
     forces_indexes: false,
+    skips_in_index: false,
     // Force index scans: a queue grows faster than its statistics are updated, and a plan made for
     // an empty table could read a million rows. The idle timeout releases the row locks of a
     // process that is suspended during a transaction. `NULL` leaves `synchronous_commit` at its
@@ -103,6 +106,7 @@ const MYSQL: Dialect = Dialect {
     has_arrays: false,
     has_least: false,
     forces_indexes: true,
+    skips_in_index: true,
     tune: None,
     notify: None,
     try_lock: None,
@@ -127,6 +131,7 @@ const SQLITE: Dialect = Dialect {
     has_arrays: false,
     has_least: false,
     forces_indexes: false,
+    skips_in_index: false,
     tune: None,
     notify: None,
     try_lock: None,

@@ -1,6 +1,6 @@
 //! Counts and lists the stored jobs, for operators.
 
-use doudou_db::Result;
+use doudou_db::{Bound, Result};
 use doudou_model::declared::names::JOBS;
 
 use super::format::{self, ENDED, IN_LINE, PAUSE, SCHEDULE};
@@ -115,6 +115,18 @@ impl Listed {
     }
 }
 
+/// Returns the condition that a row has one of some kinds and hasn't ended, with its arguments. The
+/// index on `due_at` has two ranges of such rows for each kind.
+fn unended(kinds: &[String]) -> (String, Vec<Bound>) {
+    if kinds.is_empty() {
+        return ("FALSE".to_owned(), Vec::new());
+    }
+    let list = vec!["?"; kinds.len()].join(", ");
+    let condition =
+        format!("(kind IN ({list}) AND format < {ENDED} OR kind IN ({list}) AND format > {ENDED})");
+    (condition, kinds.iter().chain(kinds).map(|kind| kind.as_str().into()).collect())
+}
+
 impl Store {
     /// Whether the table of jobs exists and may be read.
     pub async fn exists(&self) -> Result<bool> {
@@ -128,8 +140,40 @@ impl Store {
             && !self.db.query::<(i64,)>(self.dialect.finds_table, (name,)).await?.is_empty())
     }
 
+    /// Returns the sorted names of the stored kinds. It reads one entry of an index for each.
+    pub async fn kinds(&self) -> Result<Vec<String>> {
+        let jobs = self.jobs();
+        let sql = if self.dialect.skips_in_index {
+            format!("SELECT DISTINCT kind FROM {jobs} ORDER BY kind")
+        } else {
+            format!(
+                "WITH RECURSIVE kinds (name) AS (SELECT min(kind) FROM {jobs} UNION ALL \
+                 SELECT (SELECT min(kind) FROM {jobs} WHERE kind > name) FROM kinds \
+                 WHERE name IS NOT NULL) SELECT name FROM kinds WHERE name IS NOT NULL"
+            )
+        };
+        let kinds = self.db.query::<(Text,)>(&sql, ()).await?;
+        Ok(kinds.into_iter().map(|(Text(kind),)| kind).collect())
+    }
+
     /// Counts the jobs of every kind, sorted by the kind's name. This scans the whole table.
     pub async fn counts(&self) -> Result<Vec<Count>> {
+        self.counts_where("TRUE", Vec::new()).await
+    }
+
+    /// Like [`Self::counts`], but neither reads nor counts the jobs that have ended.
+    pub async fn backlog(&self) -> Result<Vec<Count>> {
+        let kinds = self.kinds().await?;
+        let (condition, arguments) = unended(&kinds);
+        let counts = self.counts_where(&condition, arguments).await?;
+        let count_of = |kind: String| {
+            let found = counts.iter().find(|count| count.kind == kind);
+            found.cloned().unwrap_or(Count { kind, ..Count::default() })
+        };
+        Ok(kinds.into_iter().map(count_of).collect())
+    }
+
+    async fn counts_where(&self, rows: &str, arguments: Vec<Bound>) -> Result<Vec<Count>> {
         type Row = (Text, u64, u64, u64, u64, u64, u64, Option<i64>, Option<i64>);
         let now = self.now();
         let job = format::is_job();
@@ -157,11 +201,11 @@ impl Store {
             ),
         ];
         let sql = format!(
-            "SELECT kind, {} FROM {} GROUP BY kind ORDER BY kind",
+            "SELECT kind, {} FROM {} WHERE {rows} GROUP BY kind ORDER BY kind",
             columns.join(", "),
             self.jobs()
         );
-        let counts = self.db.query::<Row>(&sql, ()).await?.into_iter().map(|row| {
+        let counts = self.db.query::<Row>(&sql, arguments).await?.into_iter().map(|row| {
             let (kind, due, delayed, running, failed, done, pauses, oldest, retried) = row;
             Count {
                 kind: kind.0,
@@ -194,17 +238,21 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<Listed>> {
         let is_by_id = from.is_some() || matches!(state, State::Failed | State::Done);
+        let (range, mut arguments) = match (state, kind) {
+            (State::Done, None) => ("TRUE".to_owned(), Vec::new()),
+            (State::Done, Some(kind)) => ("kind = ?".to_owned(), vec![kind.into()]),
+            (_, None) => unended(&self.kinds().await?),
+            (_, Some(kind)) => unended(&[kind.to_owned()]),
+        };
         let sql = format!(
             "SELECT id, kind, substr(payload, 1, {EXCERPT}), context, created_at, due_at, attempts, \
-             errors FROM {} WHERE {}{}{} ORDER BY {} LIMIT {limit}",
+             errors FROM {} WHERE {} AND {range}{} ORDER BY {} LIMIT {limit}",
             self.jobs(),
             state.condition(&self.now()),
-            if kind.is_some() { " AND kind = ?" } else { "" },
             if from.is_some() { " AND id <= ?" } else { "" },
             if is_by_id { "id DESC" } else { "due_at, id" },
         );
-        let arguments: Vec<doudou_db::Bound> =
-            kind.into_iter().chain(from).map(Into::into).collect();
+        arguments.extend(from.map(Bound::from));
         let rows: Vec<ListedRow> = self.db.query(&sql, arguments).await?;
         Ok(rows.into_iter().map(Listed::from_row).collect())
     }

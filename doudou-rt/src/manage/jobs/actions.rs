@@ -76,7 +76,7 @@ fn is_cross_origin(head: &Parts) -> bool {
 
 /// Pauses or resumes a kind. Returns 1, or 0 if the database and its worker don't know the kind.
 async fn set_paused(queue: &Queue, kind: &str, is_paused: bool) -> doudou_db::Result<u64> {
-    if !queue.runs(kind) && !queue.counts().await?.iter().any(|count| count.kind == kind) {
+    if !queue.runs(kind) && !queue.store.kinds().await?.iter().any(|stored| stored == kind) {
         return Ok(0);
     }
     if is_paused {

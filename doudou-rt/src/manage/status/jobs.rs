@@ -83,7 +83,7 @@ async fn read(queue: &Queue, service: &str, findings: &mut Vec<Finding>) -> doud
     if !queue.exists().await? {
         return Ok(());
     }
-    for count in queue.counts().await? {
+    for count in queue.backlog().await? {
         let jobs = JobKind { count: &count, service, runs_here: queue.runs(&count.kind) };
         if count.failed > 0 {
             let causes = queue.store.causes(&count.kind, State::Failed, SAMPLE).await?;

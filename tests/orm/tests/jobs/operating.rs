@@ -120,6 +120,8 @@ async fn a_done_job_is_kept_for_its_time(url: &str) {
             assert!(!Store::of(&db).retry(&id).await.unwrap() && !cancel(&db, &id).await.unwrap());
         }
         assert_eq!(Store::of(&db).list(State::Done, None, 9).await.unwrap().len(), 2);
+        let backlog = Store::of(&db).backlog().await.unwrap();
+        assert!(matches!(&backlog[..], [count] if count.done == 0), "{backlog:?}");
         assert!(jobs.advance(HOUR).await.is_empty() && counts(&db).await.is_empty());
     }
 }

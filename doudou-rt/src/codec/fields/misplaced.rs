@@ -4,11 +4,12 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::pin::Pin;
 
 use http::request::Parts;
 use http_body::Body as _;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::{DeserializeOwned, Deserializer as _, IgnoredAny, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::values::is_list;
@@ -49,8 +50,8 @@ fn misplaced(name: &str) -> Rejection {
 
 /// Returns the content of a JSON string, or the JSON of any other value.
 #[cold]
-fn parameter_text(value: &RawValue) -> Cow<'_, str> {
-    Cow::Owned(serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string()))
+fn parameter_text(value: &RawValue) -> String {
+    serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string())
 }
 
 impl Fields {
@@ -113,15 +114,17 @@ impl Fields {
     /// and the body's `own` fields.
     #[cold]
     fn check_json(&self, query: Option<&str>, json: &[u8], own: &[&str]) -> Result<(), Rejection> {
-        let mut members: BTreeMap<String, Box<RawValue>> = from_json(json)?;
-        members.retain(|name, value| value.get() != "null" && !own.contains(&&**name));
-        let pairs = members.iter().map(|(name, value)| {
-            // A value that isn't an array counts as one item.
-            let items: Vec<&RawValue> =
-                serde_json::from_str(value.get()).unwrap_or_else(|_| vec![&**value]);
-            (name.into(), items.into_iter().map(parameter_text))
+        from_json::<IgnoredAny>(json)?;
+        let mut comparison = Comparison::new(self, query);
+        let mut result = Ok(());
+        let members = EachMember(|name: String, value: &RawValue| {
+            if result.is_ok() && value.get() != "null" && !own.contains(&&*name) {
+                result = comparison.add_json(name, value);
+            }
         });
-        self.check_pairs(query, pairs)
+        // A value that is no object has no members.
+        let _ = serde_json::Deserializer::from_slice(without_bom(json)).deserialize_map(members);
+        result.and_then(|()| comparison.finish())
     }
 
     /// Checks that the query has the same values as the fields of a body that are meant for it.
@@ -130,25 +133,100 @@ impl Fields {
         query: Option<&str>,
         pairs: impl Iterator<Item = (Cow<'b, str>, impl IntoIterator<Item = Cow<'b, str>>)>,
     ) -> Result<(), Rejection> {
-        let mut by_member: BTreeMap<usize, InBody<'b>> = BTreeMap::new();
+        let mut comparison = Comparison::new(self, query);
         for (name, texts) in pairs {
-            match self.resolve(Place::Query, &name)?.map(|found| found.index) {
-                Some(index) => {
-                    let sent = by_member.entry(index).or_insert(InBody { name, texts: Vec::new() });
-                    sent.texts.extend(texts);
-                }
-                None if self.is_struct(&name) => return Err(misplaced(&name)),
-                None => {}
+            if let Some(index) = comparison.member(&name)? {
+                comparison.add(index, name, texts)?;
             }
         }
+        comparison.finish()
+    }
+}
 
-        let mut in_query: Vec<_> = self.members.iter().map(|_| Slot::Absent).collect();
-        self.read(query, &[], &mut in_query)?;
-        for (&index, InBody { name, texts }) in &by_member {
-            let is_blank = *texts == [""] && !is_list(self.members[index].1);
+/// Collects the fields of a body that are meant for the query. It holds no more values than the
+/// query can have.
+struct Comparison<'q, 'b> {
+    fields: &'q Fields,
+    query: Option<&'q str>,
+    by_member: BTreeMap<usize, InBody<'b>>,
+}
+
+impl<'q, 'b> Comparison<'q, 'b> {
+    fn new(fields: &'q Fields, query: Option<&'q str>) -> Self {
+        Self { fields, query, by_member: BTreeMap::new() }
+    }
+
+    /// Returns a number of values that no parameter of the query exceeds.
+    fn most_values(&self) -> usize {
+        self.query.map_or(0, str::len) + 1
+    }
+
+    /// Returns the index of the query parameter for which a field is meant, if there is one.
+    fn member(&self, name: &str) -> Result<Option<usize>, Rejection> {
+        match self.fields.resolve(Place::Query, name)? {
+            None if self.fields.is_struct(name) => Err(misplaced(name)),
+            found => Ok(found.map(|found| found.index)),
+        }
+    }
+
+    fn add(
+        &mut self,
+        index: usize,
+        name: Cow<'b, str>,
+        texts: impl IntoIterator<Item = Cow<'b, str>>,
+    ) -> Result<(), Rejection> {
+        let most = self.most_values();
+        let sent = self.by_member.entry(index).or_insert(InBody { name, texts: Vec::new() });
+        sent.texts.extend(texts);
+        if sent.texts.len() > most { Err(misplaced(&sent.name)) } else { Ok(()) }
+    }
+
+    fn add_json(&mut self, name: String, value: &RawValue) -> Result<(), Rejection> {
+        let Some(index) = self.member(&name)? else { return Ok(()) };
+        // These items take no memory.
+        let length =
+            serde_json::from_str::<Vec<IgnoredAny>>(value.get()).map_or(1, |all| all.len());
+        if length > self.most_values() {
+            return Err(misplaced(&name));
+        }
+        // A value that isn't an array counts as one item.
+        let items: Vec<&RawValue> =
+            serde_json::from_str(value.get()).unwrap_or_else(|_| vec![value]);
+        // An escape has at most six bytes.
+        if items.iter().any(|item| item.get().len() > 6 * self.most_values()) {
+            return Err(misplaced(&name));
+        }
+        self.add(index, name.into(), items.into_iter().map(|item| parameter_text(item).into()))
+    }
+
+    /// Fails unless the query has the same values.
+    fn finish(&self) -> Result<(), Rejection> {
+        let members = &self.fields.members;
+        let mut in_query: Vec<_> = members.iter().map(|_| Slot::Absent).collect();
+        self.fields.read(self.query, &[], &mut in_query)?;
+        for (&index, InBody { name, texts }) in &self.by_member {
+            let is_blank = *texts == [""] && !is_list(members[index].1);
             if !is_blank && in_query[index].values() != Some(texts.as_slice()) {
                 return Err(misplaced(name));
             }
+        }
+        Ok(())
+    }
+}
+
+/// Calls a function for each member of a JSON object.
+struct EachMember<F>(F);
+
+impl<'de, F: FnMut(String, &RawValue)> Visitor<'de> for EachMember<F> {
+    type Value = ();
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut members: A) -> Result<(), A::Error> {
+        while let Some((name, value)) = members.next_entry::<_, &RawValue>()? {
+            self.0(name, value);
         }
         Ok(())
     }

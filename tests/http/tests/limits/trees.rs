@@ -79,3 +79,20 @@ fn a_large_value_is_not_copied_for_every_level() {
         assert!(response.work.bytes_max < 64 * parts[1].len() as u64, "{:?}", response.work);
     }
 }
+
+#[test]
+fn a_body_that_a_method_does_not_take_needs_no_more_memory_than_its_size() {
+    let keys: Vec<_> = (0..100_000).map(|number| format!(r#""k{number}":1"#)).collect();
+    for (json, status) in [
+        (format!("{{{}}}", keys.join(",")), 200),
+        (format!(r#"{{"levels":[{}1]}}"#, "1,".repeat(500_000)), 400),
+        (format!(r#"{{"levels":"{}"}}"#, "1".repeat(1_000_000)), 400),
+    ] {
+        let size = json.len() as u64;
+        let request =
+            http::Request::get("/rules?levels=1").header("content-type", "application/json");
+        let response = crate::support::measure(server(), request.body(json.into()).unwrap());
+        assert_eq!(response.status, status, "{}", response.text);
+        assert!(response.work.bytes_max < size / 2, "{:?}", response.work);
+    }
+}

@@ -1,11 +1,11 @@
 //! Detects that the credentials of an open stream are no longer valid, or must be authorised again.
 
 use std::future::pending;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
 
 use http::request::Parts;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::authenticate::try_schemes;
 use crate::service::BoxFuture;
@@ -14,6 +14,18 @@ use crate::{Authenticate, Problem, Route};
 
 /// Interval at which revocable credentials are verified again.
 const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_secs(15);
+/// The time between two groups of streams that are verified or interrupted.
+const GROUPING: Duration = Duration::from_secs(1);
+
+/// Returns the latest multiple of `step` that is at most `time` away, on a clock that all streams
+/// share. So their checks come in groups, whose reads the connection pool batches.
+fn shared_moment(time: Duration, step: Duration) -> Option<Instant> {
+    static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let origin = *ORIGIN;
+    let latest = Instant::now().checked_add(time)?;
+    let excess = (latest - origin).as_nanos().checked_rem(step.as_nanos()).unwrap_or(0);
+    Some(latest - Duration::from_nanos_u128(excess))
+}
 
 /// Returns a future that completes when the credentials expire or are revoked, or `None` if they
 /// can do neither.
@@ -47,10 +59,13 @@ fn interruption() -> Problem {
 
 /// Returns a future that completes when `expiry` does, or at the latest after `age`.
 pub(super) fn limit(expiry: Option<BoxFuture<Problem>>, age: Duration) -> BoxFuture<Problem> {
-    // Streams that began together must not all resume together.
-    let age = doudou_text::backoff::with_jitter(age, 0.25);
-    let limited = timeout(age, expiry.unwrap_or_else(|| Box::pin(pending())));
-    Box::pin(async move { limited.await.unwrap_or_else(|_| interruption()) })
+    let expiry = expiry.unwrap_or_else(|| Box::pin(pending()));
+    // Streams that began together must not all resume together. The end is within the last quarter.
+    let step = (age / 20).min(GROUPING);
+    let Some(end) = shared_moment(doudou_text::backoff::with_jitter(age, 0.2), step) else {
+        return expiry;
+    };
+    Box::pin(async move { timeout_at(end, expiry).await.unwrap_or_else(|_| interruption()) })
 }
 
 /// Whether a problem refuses the caller. A hook may do that with any client error, such as a 404.
@@ -67,7 +82,10 @@ async fn revocation<A: Authenticate>(
     initial: Validity,
 ) -> Problem {
     loop {
-        sleep(REVOCATION_CHECK_INTERVAL).await;
+        sleep_until(
+            shared_moment(REVOCATION_CHECK_INTERVAL, GROUPING).unwrap_or_else(Instant::now),
+        )
+        .await;
         let auth = auth.clone();
         let parts = parts.clone();
         // In a task of its own, so that a client that stops reading holds no database connection.
@@ -83,5 +101,26 @@ async fn revocation<A: Authenticate>(
             Ok(_) => {}
             Err(panic) => return Problem::internal(&panic),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn streams_end_in_a_few_groups_within_the_last_quarter_of_their_age() {
+        let age = Duration::from_mins(1);
+        tokio::time::sleep(age).await;
+        let start = Instant::now();
+        let end = async |_| {
+            limit(None, age).await;
+            start.elapsed()
+        };
+        let ends = futures_util::future::join_all((0..500).map(end)).await;
+        assert!(ends.iter().all(|end| (age * 3 / 4..=age + GROUPING / 100).contains(end)));
+        assert!((10..=14).contains(&BTreeSet::from_iter(ends).len()));
     }
 }

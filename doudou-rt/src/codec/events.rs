@@ -286,6 +286,9 @@ pub(crate) fn disable_buffering(headers: &mut HeaderMap) {
     headers.entry("x-accel-buffering").or_insert(HeaderValue::from_static("no"));
 }
 
+/// The size from which a frame takes no further event.
+const FRAME_BYTES: usize = 8 << 10;
+
 pin_project! {
     /// The body of an event stream: the formatted events, keep-alive comments and the final event.
     struct Events<S> {
@@ -307,7 +310,7 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        let this = self.project();
+        let mut this = self.project();
         if *this.ended {
             return Poll::Ready(None);
         }
@@ -319,27 +322,36 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
             return Poll::Ready(Some(Ok(Frame::data(error_event(&problem, None).into()))));
         }
 
-        let text = match this.texts.poll_next(context) {
-            Poll::Ready(Some(Ok(text))) => text,
-            Poll::Ready(Some(Err(problem))) => {
-                *this.ended = true;
-                // Another replica, or this one later, may be able to continue a topic.
-                let may_resume = *this.is_topic && problem.status == 503;
-                let id = if this.subscriber.is_some() && !may_resume { Some(END_ID) } else { None };
-                error_event(&problem, id)
+        // The events that are ready share a frame, because each frame wakes the client.
+        let mut text = String::new();
+        while !*this.ended && text.len() < FRAME_BYTES {
+            let next = match this.texts.as_mut().poll_next(context) {
+                Poll::Ready(Some(Ok(event))) => event,
+                Poll::Ready(Some(Err(problem))) => {
+                    *this.ended = true;
+                    // Another replica, or this one later, may be able to continue a topic.
+                    let may_resume = *this.is_topic && problem.status == 503;
+                    let has_end = this.subscriber.is_some() && !may_resume;
+                    error_event(&problem, has_end.then_some(END_ID))
+                }
+                Poll::Ready(None) => {
+                    *this.ended = true;
+                    this.subscriber.as_mut().map_or_default(|subscriber| subscriber.end())
+                }
+                Poll::Pending => break,
+            };
+            if text.is_empty() { text = next } else { text += &next }
+        }
+
+        if text.is_empty() {
+            if *this.ended {
+                return Poll::Ready(None);
             }
-            Poll::Ready(None) => {
-                *this.ended = true;
-                let Some(subscriber) = this.subscriber else { return Poll::Ready(None) };
-                subscriber.end()
-            }
-            Poll::Pending => {
-                let keep_alive =
-                    this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE_INTERVAL)));
-                ready!(keep_alive.as_mut().poll(context));
-                EMPTY_COMMENT.to_owned()
-            }
-        };
+            let keep_alive =
+                this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE_INTERVAL)));
+            ready!(keep_alive.as_mut().poll(context));
+            text = EMPTY_COMMENT.to_owned();
+        }
         if let Some(keep_alive) = this.keep_alive {
             keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE_INTERVAL);
         }

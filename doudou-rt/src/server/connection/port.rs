@@ -163,8 +163,8 @@ impl Shared {
 
 /// Configures hyper for HTTP/1.
 fn http1(config: &Config, options: &PortOptions) -> http1::Builder {
-    /// hyper's default maximum buffer size for HTTP/1, in bytes.
-    const BUFFER: usize = 8192 + 4096 * 100;
+    /// The bytes that are read at once. An idle connection keeps the buffer of its largest request.
+    const BUFFER: usize = 128 << 10;
     let mut http1 = http1::Builder::new();
     // With `half_close` hyper doesn't read ahead to notice a client that leaves, which would
     // take an 8 KiB buffer and a system call for every request. The timeout for the head is
@@ -173,9 +173,7 @@ fn http1(config: &Config, options: &PortOptions) -> http1::Builder {
 
     let limit = HeadLimit::of(config);
     http1.max_header_size(limit.0);
-    if limit.0 > BUFFER {
-        http1.max_buf_size(limit.0);
-    }
+    http1.max_buf_size(limit.0.max(BUFFER));
     if let Some(count) = limit.max_headers() {
         http1.max_headers(count);
     }

@@ -15,8 +15,14 @@ use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::{output, tools};
 
-/// A check of a builder and its source file, before the service is read.
-type Check = fn(&Builder, &str) -> Result<()>;
+/// The extent of a run of the generator.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Run {
+    /// It writes only the document.
+    Document,
+    /// It writes all that a build does, and prints its warnings.
+    Build,
+}
 
 /// A service that a package declares.
 pub(crate) struct Declared {
@@ -51,32 +57,16 @@ impl Declared {
         name: Option<&str>,
         cfg: &[String],
     ) -> Result<Vec<Self>> {
-        Self::read_after(folder, name, cfg, |_, _| Ok(()))
+        Self::read_in(folder, name, cfg, Run::Document)
     }
 
     /// Like [`read`](Self::read), but prints all that a build reports. Some of its checks need the
     /// server or the client, which the other functions don't generate.
     pub(crate) fn read_checked(folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
-        Self::read_after(folder, name, &[], |builder, file| {
-            let folder = files::temporary()?;
-            let diagnostics = match builder.clone().out_dir(folder.path()).try_compile(file) {
-                Ok(output) => output.diagnostics,
-                Err(Error::Service(diagnostics)) => *diagnostics,
-                Err(error) => return Err(failure!("{error}")),
-            };
-            for warning in diagnostics.warnings_by_cause() {
-                output::diagnostic(diagnostics.render(&warning));
-            }
-            if diagnostics.has_errors() { Err(report(&diagnostics)) } else { Ok(()) }
-        })
+        Self::read_in(folder, name, &[], Run::Build)
     }
 
-    fn read_after(
-        folder: &Path,
-        name: Option<&str>,
-        cfg: &[String],
-        check: Check,
-    ) -> Result<Vec<Self>> {
+    fn read_in(folder: &Path, name: Option<&str>, cfg: &[String], run: Run) -> Result<Vec<Self>> {
         let package = declaring_package(folder)?;
         if !package.declares_service() {
             return Err(failure!("{} declares no service", package.name())
@@ -92,7 +82,7 @@ impl Declared {
                 .map_err(|(problem, help)| failure!("{problem}").help(help))?;
         let mut services = Vec::new();
         for (builder, file) in invocations {
-            services.push(Self::read_one(&package, builder, file, cfg, check)?);
+            services.push(Self::read_one(&package, builder, file, cfg, run)?);
         }
         if let Some(name) = name {
             let help = Self::choice(&services);
@@ -110,7 +100,7 @@ impl Declared {
         mut builder: Builder,
         file: String,
         cfg: &[String],
-        check: Check,
+        run: Run,
     ) -> Result<Self> {
         let has_server = tooling::has_server(&builder);
         let root = package.root(&builder);
@@ -126,10 +116,11 @@ impl Declared {
         }
         let mut builder = package.adopt(builder);
         let typescript = tooling::take_typescript_path(&mut builder).map(|path| root.join(path));
-        check(&builder, &file)?;
 
-        let builder = builder.server(false).client(false).mock(false).openapi(true).yaml(false);
-        let (output, document) = compile(builder.clone(), &file, "json")?;
+        let whole = builder.openapi(true).yaml(false);
+        let builder = whole.clone().server(false).client(false).mock(false);
+        let used = if run == Run::Build { whole } else { builder.clone() };
+        let (output, document) = compile(used, &file, "json", run)?;
         let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
         Ok(Self {
             model,
@@ -160,20 +151,31 @@ impl Declared {
 
     /// Returns the OpenAPI document as YAML.
     pub(crate) fn yaml(&self) -> Result<String> {
-        let (_, document) = compile(self.builder.clone().yaml(true), &self.file, "yaml")?;
+        let (_, document) =
+            compile(self.builder.clone().yaml(true), &self.file, "yaml", Run::Document)?;
         Ok(document)
     }
 }
 
 /// Generates into a temporary folder, and reads the product with the given extension.
-fn compile(builder: Builder, file: &str, extension: &str) -> Result<(Output, String)> {
+fn compile(builder: Builder, file: &str, extension: &str, run: Run) -> Result<(Output, String)> {
     let folder = files::temporary()?;
-    let output = match builder.out_dir(folder.path()).try_compile(file) {
-        Ok(output) if output.diagnostics.has_errors() => return Err(report(&output.diagnostics)),
-        Ok(output) => output,
-        Err(Error::Service(diagnostics)) => return Err(report(&diagnostics)),
+    let result = builder.out_dir(folder.path()).try_compile(file);
+    let diagnostics = match &result {
+        Ok(output) => &output.diagnostics,
+        Err(Error::Service(diagnostics)) => &**diagnostics,
         Err(error) => return Err(failure!("{error}")),
     };
+    if run == Run::Build {
+        for warning in diagnostics.warnings_by_cause() {
+            output::diagnostic(diagnostics.render(&warning));
+        }
+    }
+    if diagnostics.has_errors() {
+        return Err(report(diagnostics));
+    }
+
+    let output = result.map_err(|error| failure!("{error}"))?;
     let product = output.files.iter().find(|(path, _)| files::has_extension(path, &[extension]));
     let (product, _) = product.ok_or_else(|| failure!("{file} declares no service"))?;
     let text = TextFile::read(product)?.text;

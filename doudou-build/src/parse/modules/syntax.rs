@@ -61,7 +61,7 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
 pub(crate) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
     if let Some(at) = too_deep(text) {
         let error =
-            Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");
+            Diagnostic::error("the code is nested too deeply", Span::new(file, at..at + 1), "");
         return Err(Box::new(error.with_help("move an inner part into an item of its own")));
     }
     crate::source::parse_rust(text).map_err(|error| {
@@ -81,16 +81,28 @@ fn too_deep(text: &str) -> Option<usize> {
     const MAX_NESTING: usize = 100;
     // Comments often contain long rows of `-` or `*`.
     const MAX_PREFIX_OPERATORS: usize = 10 * MAX_NESTING;
+    const MAX_TERMS: usize = 50 * MAX_NESTING;
 
     let mut brackets = 0_usize;
     // A `<` may be a comparison that is never closed, so other brackets and `;` reset this count.
     let mut angle_brackets = 0_usize;
     // Each operator in a row such as `&&&x` nests the expression one level deeper.
     let mut prefix_operators = 0_usize;
+    // So does each term of `a + b + c`.
+    let mut terms = 0_usize;
     let mut previous = 0;
     for (at, byte) in text.bytes().enumerate() {
         let is_prefix_operator = matches!(byte, b'&' | b'*' | b'!' | b'-');
         prefix_operators = if is_prefix_operator { prefix_operators + 1 } else { 0 };
+        terms = match byte {
+            b'+' | b'-' | b'*' | b'/' | b'|' | b'&'
+                if previous == b' ' && text.as_bytes().get(at + 1) == Some(&b' ') =>
+            {
+                terms + 1
+            }
+            b',' | b';' | b'{' | b'"' | b'.' => 0,
+            _ => terms,
+        };
         match byte {
             b'(' | b'[' | b'{' => {
                 brackets += 1;
@@ -111,6 +123,7 @@ fn too_deep(text: &str) -> Option<usize> {
 
         if brackets > MAX_NESTING
             || angle_brackets > MAX_NESTING
+            || terms > MAX_TERMS
             || prefix_operators > MAX_PREFIX_OPERATORS
         {
             return Some(at);
@@ -179,4 +192,16 @@ pub(super) fn implements_validate(item: &syn::ItemImpl) -> Option<(String, Optio
 fn self_type_name(item: &syn::ItemImpl) -> Option<String> {
     let syn::Type::Path(ty) = &*item.self_ty else { return None };
     Some(ident_text(&ty.path.segments.last()?.ident))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sum_that_would_overflow_the_stack_is_refused() {
+        let sum = |terms| format!("const A: i32 = {}1;", "1 + ".repeat(terms));
+        assert_eq!(too_deep(&sum(1_000).repeat(100)), None);
+        assert!(parse_file(&sum(100_000), 0).is_err());
+    }
 }

@@ -57,3 +57,18 @@ pub struct Fee {
     #[dd(type = "decimal(10,2)", default = 0)]
     pub rounded: Decimal,
 }
+
+#[derive(Debug, Clone, PartialEq, Eq, Table)]
+pub struct Drug {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique)]
+    pub code: i32,
+    pub price: i32,
+    #[dd(index)]
+    pub stock: Option<i32>,
+    #[dd(default = 7)]
+    pub dose: i32,
+    #[dd(deleted)]
+    pub deleted_at: Option<DateTime<Utc>>,
+}

@@ -65,6 +65,7 @@ macro_rules! on_each_url {
 
 mod basics;
 mod batches;
+mod bulk;
 mod cancellation;
 mod contended;
 mod credentials;

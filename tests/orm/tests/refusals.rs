@@ -17,7 +17,7 @@ use tokio::sync::Barrier;
 
 use crate::all_urls;
 
-async fn on_all(tables: doudou_db::Tables, test: impl AsyncFn(Db)) {
+pub(crate) async fn on_all(tables: doudou_db::Tables, test: impl AsyncFn(Db)) {
     let (urls, _guard) = all_urls().await;
     for url in urls {
         let db = connect(&url, &[]).await;

@@ -4,7 +4,7 @@
 //! default of its own version wherever the table lacks it.
 
 use std::borrow::Cow;
-use std::mem::discriminant;
+use std::mem::{Discriminant, discriminant};
 
 use doudou_model::declared::IndexKind;
 use futures_util::future::BoxFuture;
@@ -129,7 +129,8 @@ impl<S: Tenancy> Db<S> {
 
     /// Inserts all rows in order, or none. Returns their number.
     ///
-    /// Consecutive rows that set the same columns share a statement, within the server's limits.
+    /// Consecutive rows share a statement, within the server's limits. They must agree in whether they
+    /// set a key or a column with a computed default. On SQLite, they must set the same columns.
     ///
     /// An empty list inserts nothing. To get the stored rows, use
     /// [`upsert_many`](Self::upsert_many). To skip duplicates, call
@@ -180,7 +181,7 @@ impl Db {
                     add_lost_defaults(row, shape, &layout.columns);
                 }
 
-                let batches = batches(&mut rows, &session.builder.can);
+                let batches = batches(&mut rows, &layout, &session.builder.can);
                 let inserted = session.insert_batches(shape, batches, None).await;
                 session.end(inserted).await
             })
@@ -190,11 +191,15 @@ impl Db {
 }
 
 /// Splits rows into the statements of `insert_many`.
-pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
+pub(super) fn batches<'r>(
+    rows: &'r mut [Changes],
+    layout: &Layout,
+    can: &Capabilities,
+) -> Vec<&'r mut [Changes]> {
     let mut batches = Vec::new();
     let mut rest = rows;
     while !rest.is_empty() {
-        let length = first_batch_length(rest, can);
+        let length = first_batch_length(rest, layout, can);
         let (batch, later) = rest.split_at_mut(length);
         batches.push(batch);
         rest = later;
@@ -205,16 +210,20 @@ pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'
 /// Returns the number of leading rows that fit in one statement. `rows` must not be empty.
 ///
 /// The result is at least 1, even if the first row alone exceeds a limit.
-fn first_batch_length(rows: &[Changes], can: &Capabilities) -> usize {
+fn first_batch_length(rows: &[Changes], layout: &Layout, can: &Capabilities) -> usize {
     let first = &rows[0];
     let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
     // The statement for a row that sets no column has no list of values to add more rows to.
-    let max_rows = can.max_arguments.checked_div(first.0.len()).unwrap_or(1).min(MAX_ROWS);
+    let max_rows = if first.0.is_empty() { 1 } else { MAX_ROWS };
 
     let mut length: usize = 0;
     let mut bytes = 0;
+    let mut arguments = 0;
     for row in rows.iter().take(max_rows) {
-        if !can_share_statement(first, row) {
+        arguments += row.0.len();
+        let can_share = is_alike(first, row)
+            || can.lists_defaults && differ_only_in_optional_values(first, row, layout);
+        if !can_share || arguments > can.max_arguments {
             break;
         }
         for (_, change) in &row.0 {
@@ -228,10 +237,27 @@ fn first_batch_length(rows: &[Changes], can: &Capabilities) -> usize {
     length.max(1)
 }
 
-/// Whether two rows set the same columns, each with the same kind of [`Change`].
-fn can_share_statement(first: &Changes, second: &Changes) -> bool {
-    let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
-    first.0.iter().map(kind).eq(second.0.iter().map(kind))
+/// Whether two rows set the same columns, each in the same way.
+fn is_alike(first: &Changes, second: &Changes) -> bool {
+    first.0.iter().map(kind_of).eq(second.0.iter().map(kind_of))
+}
+
+fn kind_of((column, change): &(usize, Change)) -> (usize, Discriminant<Change>) {
+    (*column, discriminant(change))
+}
+
+/// Whether two rows are alike apart from plain values for which a statement can have `DEFAULT`.
+fn differ_only_in_optional_values(first: &Changes, second: &Changes, layout: &Layout) -> bool {
+    let is_required = |(at, change): &&(usize, Change)| {
+        let column = &layout.columns[*at];
+        // A computed default may depend on the order of the columns.
+        let is_optional = matches!(column.default, None | Some(Initial::Literal(_)))
+            && !column.is_auto
+            && !layout.shape.key().contains(at);
+        !is_optional || !matches!(change, Change::To(_))
+    };
+    let [first, second] = [first, second].map(|row| row.0.iter().filter(is_required).map(kind_of));
+    first.eq(second)
 }
 
 /// Estimates the bytes that a change takes in a statement of at most `max_bytes`.
@@ -335,7 +361,9 @@ impl Session<'_> {
 
         let mut inserted = 0;
         for batch in batches {
-            self.check_defaults(shape, &layout.columns, &batch[0])?;
+            for alike in batch.chunk_by(is_alike) {
+                self.check_defaults(shape, &layout.columns, &alike[0])?;
+            }
             let mode = InsertMode { lock, ..InsertMode::default() };
             let statement = self.builder.insert(shape, batch, mode)?;
             inserted += self.write(statement, false, batch, None).await?.affected;

@@ -34,6 +34,7 @@ mod shards;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod sharing;
 mod snapshot;
+mod stream;
 mod sync;
 mod table_set;
 mod tenancy;

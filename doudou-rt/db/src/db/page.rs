@@ -1,7 +1,5 @@
 //! Offset pagination and cursor (keyset) pagination.
 
-use futures_util::{Stream, TryStreamExt as _, stream};
-
 use super::cursor::{SortValue, read_cursor, write_cursor};
 use super::handle::Db;
 use super::operation::Operation;
@@ -12,9 +10,6 @@ use crate::query::IntoQuery;
 use crate::sql::tree::{Node, Projection, Select};
 use crate::table::Keyed;
 use crate::value::{Bound, Fetched, Read as _};
-
-/// The number of rows that [`Db::stream`] reads at a time.
-const STREAM_BATCH_SIZE: u32 = 500;
 
 /// The result of [`Db::page`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,13 +31,6 @@ pub struct Slice<T> {
     pub items: Vec<T>,
     /// The URL-safe cursor of the next page, if there is one. It reveals the last row's sort keys.
     pub next: Option<String>,
-}
-
-/// The batch that [`Db::stream`] reads next.
-struct NextBatch {
-    db: Db,
-    select: Select,
-    cursor: Option<String>,
 }
 
 impl<S: Tenancy> Db<S> {
@@ -115,44 +103,6 @@ impl<S: Tenancy> Db<S> {
     ) -> impl Future<Output = Result<Slice<T>>> {
         let db = admit!(self, T);
         async move { db.slice(Operation::PageAfter, db.prepare(query), cursor, size).await }
-    }
-
-    /// Streams the rows of a query, reading 500 at a time by key.
-    ///
-    /// No connection is held between batches. Outside a transaction, batches see later changes.
-    ///
-    /// It uses no server-side cursor and borrows nothing, so a function can return it, and other
-    /// queries can run meanwhile. The limits of [`page_after`](Self::page_after) apply. To stream
-    /// raw SQL, use [`Db::sqlx`].
-    ///
-    /// ```
-    /// # use doudou_db::*;
-    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
-    /// use futures_util::TryStreamExt;
-    ///
-    /// let mut books = std::pin::pin!(db.stream(PRICE.gt(0)));
-    /// while let Some(book) = books.try_next().await? {
-    ///     // Process one book.
-    /// }
-    /// # Ok(()) }
-    /// ```
-    pub fn stream<T: Keyed, Q: IntoQuery<Table = T, Row = T>>(
-        &self,
-        query: Q,
-    ) -> impl Stream<Item = Result<T>> + Send + Unpin + use<S, T, Q> {
-        let db = admit!(self, T);
-        let first = NextBatch { db: db.clone(), select: db.prepare(query), cursor: None };
-        let batches = stream::try_unfold(Some(first), |batch| async move {
-            let Some(NextBatch { db, select, cursor }) = batch else { return Ok::<_, Error>(None) };
-            let Slice { items, next } = db
-                .slice(Operation::Stream, select.clone(), cursor.as_deref(), STREAM_BATCH_SIZE)
-                .await?;
-
-            let rows = stream::iter(items.into_iter().map(Ok));
-            let next_batch = next.map(|cursor| NextBatch { db, select, cursor: Some(cursor) });
-            Ok(Some((rows, next_batch)))
-        });
-        Box::pin(batches.try_flatten())
     }
 }
 
@@ -282,6 +232,17 @@ fn check_pageable(select: &Select, size: u32) -> Result<()> {
     if size == 0 { Err(Error::invalid("the page size must be at least 1")) } else { Ok(()) }
 }
 
+/// Fails unless a query can be read in parts of this `size`, each after the last row of another.
+pub(super) fn check_sliceable(select: &Select, size: u32) -> Result<()> {
+    check_pageable(select, size)?;
+    if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
+        return Err(Error::Unsupported(
+            "pages by key cannot be sorted by a function or by another table; use `page`".into(),
+        ));
+    }
+    Ok(())
+}
+
 /// Returns the query for a page plus one row that shows whether more follow, and the conditions for
 /// the rows after the cursor; see [`read_cursor`].
 fn continue_at(
@@ -291,12 +252,7 @@ fn continue_at(
     size: u32,
     has_zero_dates: bool,
 ) -> Result<(Select, Vec<Node>)> {
-    check_pageable(&select, size)?;
-    if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
-        return Err(Error::Unsupported(
-            "pages by key cannot be sorted by a function or by another table; use `page`".into(),
-        ));
-    }
+    check_sliceable(&select, size)?;
     for formula in &mut select.formulas {
         // Raw SQL may give `NULL` although its type denies it, and no row may be skipped.
         formula.is_nullable = true;

@@ -39,7 +39,10 @@ pub(super) enum Update {
 pub(super) enum Write<'a> {
     Upsert(&'a Upsert),
     /// Upserts that share their statements.
-    Batch(&'a [Upsert]),
+    Batch {
+        batch: &'a [Upsert],
+        is_repeated: bool,
+    },
     Insert(&'static Shape, &'a Changes),
 }
 
@@ -341,8 +344,8 @@ impl Session<'_> {
     async fn attempt(&mut self, write: Write<'_>) -> Result<Fetched> {
         match write {
             Write::Upsert(upsert) => self.upsert(upsert).await,
-            Write::Batch(batch) => {
-                let stored = Box::pin(self.upsert_batch(batch)).await;
+            Write::Batch { batch, is_repeated } => {
+                let stored = Box::pin(self.upsert_batch(batch, is_repeated)).await;
                 self.undo_failed(stored).await
             }
             Write::Insert(shape, row) => self.insert_locking_conflict(shape, row).await,

@@ -1,12 +1,13 @@
 //! Upserts of many rows.
 //!
 //! A batch finds its existing rows, inserts the others, updates the former and reads all back. If
-//! that meets a duplicate, the batch is undone and its rows are upserted one by one.
+//! that meets a duplicate, the batch is undone and repeated on the current rows. After a second one,
+//! its rows are upserted one by one.
 //!
 //! The upsert statements of SQL aren't used: they use up ids, and MySQL's reacts to every unique
 //! index.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use futures_util::future::BoxFuture;
 
@@ -29,14 +30,15 @@ impl<S: Tenancy> Db<S> {
     /// Does what [`upsert`](Self::upsert) does for each row in turn. Either all rows are stored or
     /// none. Returns the stored rows in the same order.
     ///
-    /// Up to 200 consecutive rows that set the same columns share four statements.
+    /// Up to 200 consecutive rows share three statements, and one update for each set of columns that
+    /// they change. On SQLite, they must set the same columns.
     ///
     /// The rows are written one by one, which is slower, in these cases:
     ///
     /// - The index is on an expression or a generated column.
     /// - A row sets a column to a computed value.
     /// - A value of the key is `NULL` or generated.
-    /// - Another transaction inserts one of the batch's keys at the same time.
+    /// - Other transactions insert keys of the batch during both of its two attempts.
     /// - The batch has two spellings of one key, such as `Ada` and `ADA` under a case-insensitive
     ///   collation.
     ///
@@ -95,8 +97,8 @@ impl Db {
         rows.iter_mut().for_each(|row| omit_computed(row, &layout.columns));
 
         let mut stored = Vec::with_capacity(rows.len());
-        // The rows of one group set the same columns. The limits of an upsert split it further.
-        for group in batches(&mut rows, &can) {
+        // The rows of one group can share an insert. The limits of an upsert split it further.
+        for group in batches(&mut rows, &layout, &can) {
             let mut upserts = Vec::with_capacity(group.len());
             for row in group {
                 upserts.push(session.plan(row_type, std::mem::take(row), index, update.clone())?);
@@ -116,14 +118,15 @@ impl Db {
 /// Returns the number of leading upserts that can share their statements. It is at least 1.
 fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
     let first = &upserts[0];
-    // A key can have up to five spellings.
-    let arguments_per_row = (first.changes.0.len() + 2) * (5 * first.columns.len() + 1);
-    let max_rows = MAX_ROWS.min(max_arguments / arguments_per_row);
-
     let mut keys = HashSet::new();
-    for upsert in upserts.iter().take(max_rows) {
-        // A row that is restored changes more columns than one that stays deleted.
-        if !upsert.can_share_statements() || !upsert.changed_columns().eq(first.changed_columns()) {
+    let mut arguments = 0;
+    for upsert in upserts.iter().take(MAX_ROWS) {
+        // A key can have up to five spellings.
+        arguments += (upsert.changes.0.len() + 2) * (5 * upsert.columns.len() + 1);
+        // Only its update notices that an upsert has found a deleted row which it may not restore.
+        let finds_same_rows = upsert.among.with_deleted == first.among.with_deleted
+            || !upsert.changes.0.is_empty() && !first.changes.0.is_empty();
+        if !upsert.can_share_statements() || !finds_same_rows || arguments > max_arguments {
             break;
         }
         let key: Vec<_> = upsert.values.iter().map(Bound::to_tagged).collect();
@@ -144,11 +147,6 @@ impl Upsert {
             && !self.values.contains(&Bound::Null)
     }
 
-    /// Returns the positions of the columns that the upsert sets in an existing row.
-    fn changed_columns(&self) -> impl Iterator<Item = usize> {
-        self.changes.0.iter().map(|(column, _)| *column)
-    }
-
     /// Returns the condition that a row has the upsert's values in its index.
     fn key(&self) -> Node {
         Rows::by(self.shape, &self.columns, self.values.clone()).node
@@ -157,9 +155,10 @@ impl Upsert {
 
 /// Returns the rows with the keys of some upserts. There is at least one.
 fn rows_of(upserts: &[&Upsert]) -> Rows {
-    let Upsert { shape, columns, among, .. } = upserts[0];
+    let Upsert { shape, columns, .. } = upserts[0];
+    let with_deleted = upserts.iter().any(|upsert| upsert.among.with_deleted);
     let keys: Vec<_> = upserts.iter().flat_map(|upsert| upsert.values.iter().cloned()).collect();
-    Rows { with_deleted: among.with_deleted, ..Rows::among(shape, columns, &keys) }
+    Rows { with_deleted, ..Rows::among(shape, columns, &keys) }
 }
 
 /// Returns the changes that give each row the values of its upsert. All upserts must change the
@@ -200,8 +199,9 @@ fn require_row_for_each(upserts: &[&Upsert], rows: u64, index: Index) -> Result<
 impl Session<'_> {
     /// Runs a batch with shared statements, or row by row if those meet a duplicate.
     async fn upsert_all(&mut self, row_type: RowType, batch: &[Upsert]) -> Result<Vec<AnyRow>> {
-        if batch.len() > 1 {
-            let stored = self.contend(Write::Batch(batch)).await;
+        let attempts: &[bool] = if batch.len() > 1 { &[false, true] } else { &[] };
+        for &is_repeated in attempts {
+            let stored = self.contend(Write::Batch { batch, is_repeated }).await;
             let rows = stored.and_then(|stored| read_in_order(row_type, &stored));
             match self.end(rows).await {
                 Err(Error::Duplicate(_)) => {}
@@ -219,39 +219,47 @@ impl Session<'_> {
 
     /// Returns the stored rows, each followed by its position. It fails with [`Error::Duplicate`] if
     /// two rows are equal for the database, or another writer came between the statements.
-    pub(super) async fn upsert_batch(&mut self, batch: &[Upsert]) -> Result<Fetched> {
+    ///
+    /// A repeated batch looks for the current rows, which the transaction's snapshot may lack.
+    pub(super) async fn upsert_batch(
+        &mut self,
+        batch: &[Upsert],
+        is_repeated: bool,
+    ) -> Result<Fetched> {
         let Upsert { shape, index, .. } = &batch[0];
         let all: Vec<_> = batch.iter().collect();
         let projection = Projection::Numbered(batch.iter().map(Upsert::key).collect());
         let select = Select { projection, ..Select::new(rows_of(&all)) };
 
         self.begin().await?;
-        let found = self.select(&select).await?;
+        let latest = self.latest(select.clone());
+        let found = self.select(if is_repeated { &latest } else { &select }).await?;
         let matched = self.matched_positions(batch, &found)?;
-        let mut to_update = Vec::new();
+        let mut to_update = BTreeMap::<_, Vec<_>>::new();
         let mut to_insert = Vec::new();
         for (position, upsert) in batch.iter().enumerate() {
             if matched.contains(&position) {
-                to_update.push(upsert);
+                let columns: Vec<_> = upsert.changes.columns().collect();
+                to_update.entry((columns, upsert.among.with_deleted)).or_default().push(upsert);
             } else {
                 to_insert.push(upsert);
             }
         }
 
-        if !to_update.is_empty() && !to_update[0].changes.0.is_empty() {
-            let updated =
-                self.update(&rows_of(&to_update), &changes_of(&to_update), false).await?.affected;
-            require_row_for_each(&to_update, updated, *index)?;
+        for alike in to_update.values().filter(|alike| !alike[0].changes.0.is_empty()) {
+            let updated = self.update(&rows_of(alike), &changes_of(alike), false).await?.affected;
+            require_row_for_each(alike, updated, *index)?;
         }
         if !to_insert.is_empty() {
             let layout = self.builder.layout(shape);
             let mut rows: Vec<_> = to_insert.iter().map(|upsert| upsert.row.clone()).collect();
             rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
-            let inserted = self.insert_batches(shape, vec![&mut rows], Some(*index)).await?;
+            let inserts = batches(&mut rows, &layout, &self.builder.can);
+            let inserted = self.insert_batches(shape, inserts, Some(*index)).await?;
             require_row_for_each(&to_insert, inserted, *index)?;
         }
 
-        let stored = self.select(&self.latest(select)).await?;
+        let stored = self.select(&latest).await?;
         require_row_for_each(&all, stored.len() as u64, *index)?;
         Ok(stored)
     }

@@ -86,7 +86,7 @@ impl Deref for Builder {
 /// The columns of a table on one database, and the form of each.
 #[derive(Clone)]
 pub(crate) struct Layout {
-    shape: &'static Shape,
+    pub(crate) shape: &'static Shape,
     pub(crate) columns: Vec<Column>,
     pub(crate) forms: Vec<Form>,
     pub(super) shortcuts: Vec<Shortcut>,

@@ -62,6 +62,11 @@ pub(crate) struct Capabilities {
     pub(crate) ordered_join_hint: Option<&'static str>,
     /// Whether a lookup in the index of an integer column can round the value that it looks for.
     pub(crate) rounds_in_lookups: bool,
+    /// Whether a row of an insert can have `DEFAULT` in place of a value.
+    pub(crate) lists_defaults: bool,
+    /// Whether the server sorts the rows that `IS NULL` has found by that column again, although an
+    /// index has their order.
+    pub(crate) sorts_found_nulls: bool,
     /// Whether an argument gets its type from the expression around it.
     pub(crate) infers_arguments: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.

@@ -88,8 +88,11 @@ impl Builder {
             ];
         }
 
-        let within = |range| {
+        let within = |range: Node| {
             let mut select = select.clone();
+            if self.can.sorts_found_nulls {
+                select.sorts.retain(|sort| !range.requires_null(sort.term));
+            }
             select.rows.node = select.rows.node.combine(BinOper::And, range);
             select
         };

@@ -247,6 +247,18 @@ impl Node {
         }
     }
 
+    /// Returns whether a term is certain to be `NULL` in all matching rows.
+    pub(crate) fn requires_null(&self, term: Term) -> bool {
+        match self {
+            Self::IsNull(tested, true)
+            | Self::Compare(tested, BinOper::Custom("<=>"), Right::Value(Bound::Null)) => {
+                *tested == term
+            }
+            Self::List(BinOper::And, nodes) => nodes.iter().any(|node| node.requires_null(term)),
+            _ => false,
+        }
+    }
+
     /// Returns whether a term is certain to be `NULL` in all matching rows, or in none.
     pub(crate) fn settles_null(&self, term: Term) -> bool {
         match self {
@@ -627,6 +639,11 @@ impl Changes {
     #[inline]
     pub(crate) fn get(&self, column: usize) -> Option<&Change> {
         self.0.iter().find(|(own, _)| *own == column).map(|(_, change)| change)
+    }
+
+    /// Returns the positions of the columns that are set, in ascending order.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+        self.0.iter().map(|(column, _)| *column)
     }
 
     /// Returns the value that a column is set to, unless the database computes it.

@@ -1,5 +1,6 @@
 //! Builds `INSERT`, `UPDATE` and `DELETE` statements.
 
+use std::collections::BTreeSet;
 use std::mem::replace;
 
 use doudou_model::declared::{self, TableName};
@@ -57,13 +58,17 @@ impl Builder {
         let scope = self.scope(shape, None);
         let name = |column: usize| shape.columns()[column].name.as_str();
 
+        if rows.iter().any(|row| !row.columns().eq(rows[0].columns())) {
+            return self.insert_varied(&scope, rows, mode);
+        }
+
         // The text is built from placeholders, so it needs none of the values.
         let mut template = Vec::with_capacity(rows[0].0.len());
         for &(column, ref change) in &rows[0].0 {
             let value = match change {
                 Change::To(_) => Expr::Value(Value::String(None)),
                 Change::Now => scope.change(column, Change::Now)?,
-                Change::Computed(_) => return self.insert_computed(&scope, rows, mode),
+                Change::Computed(_) => return self.insert_varied(&scope, rows, mode),
                 _ => return Err(no_old_row(name(column))),
             };
             template.push((column, value));
@@ -73,7 +78,7 @@ impl Builder {
         let key = Outline::insert_key(shape, &template, rows.len(), mode);
         let text = self.cached_text(key, || {
             let row: Vec<_> = template.iter().map(|(_, value)| value.clone()).collect();
-            Ok(self.write_insert(&scope, &rows[0], vec![row; rows.len()], mode)?.text)
+            Ok(self.write_insert(&scope, rows[0].columns(), vec![row; rows.len()], mode)?.text)
         })?;
         Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
     }
@@ -119,17 +124,22 @@ impl Builder {
         Ok(arguments)
     }
 
-    /// Inserts rows with formulas, whose texts may differ from row to row.
-    fn insert_computed(
+    /// Inserts rows whose texts may differ, because they have formulas or set different columns.
+    fn insert_varied(
         &self,
         scope: &Scope<'_>,
         rows: &[Changes],
         mode: InsertMode,
     ) -> Result<Statement> {
+        let columns: BTreeSet<_> = rows.iter().flat_map(Changes::columns).collect();
         let mut written_rows = Vec::with_capacity(rows.len());
         for row in rows {
-            let mut values = Vec::with_capacity(row.0.len());
-            for (column, change) in &row.0 {
+            let mut values = Vec::with_capacity(columns.len());
+            for column in &columns {
+                let Some(change) = row.get(*column) else {
+                    values.push(Expr::keyword_default());
+                    continue;
+                };
                 // A formula without columns as inputs needs no old row.
                 let reads_row = match change {
                     Change::Computed(formula) => {
@@ -144,20 +154,19 @@ impl Builder {
             }
             written_rows.push(values);
         }
-        self.write_insert(scope, &rows[0], written_rows, mode)
+        self.write_insert(scope, columns.into_iter(), written_rows, mode)
     }
 
-    /// Writes an insert of the columns that `first` sets.
+    /// Writes an insert of rows that each have a value for these `columns`.
     fn write_insert(
         &self,
         scope: &Scope<'_>,
-        first: &Changes,
+        columns: impl Iterator<Item = usize>,
         rows: Vec<Vec<Expr>>,
         mode: InsertMode,
     ) -> Result<Statement> {
         let shape = scope.shape;
-        let names: Vec<_> =
-            first.0.iter().map(|(at, _)| shape.columns()[*at].name.as_str()).collect();
+        let names: Vec<_> = columns.map(|at| shape.columns()[at].name.as_str()).collect();
 
         let writer = if names.is_empty() {
             // The row gets all defaults, for which the databases differ in syntax.

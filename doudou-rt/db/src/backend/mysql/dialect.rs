@@ -67,6 +67,8 @@ impl MySqlDialect {
             // table. MariaDB does the same, and has no hint against it.
             ordered_join_hint: if is_mysql { Some("/*+ NO_BNL() */") } else { None },
             rounds_in_lookups: true,
+            lists_defaults: true,
+            sorts_found_nulls: true,
             infers_arguments: false,
             has_zero_dates: true,
             rewrites_strings: true,

@@ -55,6 +55,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     nests_wide_rows: true,
     ordered_join_hint: None,
     rounds_in_lookups: false,
+    lists_defaults: true,
+    sorts_found_nulls: false,
     infers_arguments: true,
     has_zero_dates: false,
     rewrites_strings: false,

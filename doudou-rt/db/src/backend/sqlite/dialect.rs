@@ -46,6 +46,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     nests_wide_rows: true,
     ordered_join_hint: None,
     rounds_in_lookups: false,
+    lists_defaults: false,
+    sorts_found_nulls: false,
     infers_arguments: false,
     has_zero_dates: false,
     rewrites_strings: false,

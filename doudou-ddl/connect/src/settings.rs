@@ -131,6 +131,8 @@ settings! {
         "whether a busy pool batches the reads of several requests"),
     ("DB_SHARE_READS", SWITCH, "false", SHARE_READS: bool = switch,
         "whether a busy pool also batches the reads whose cost is not bounded"),
+    ("DB_BATCH_INSERTS", SWITCH, "true", BATCH_INSERTS: bool = switch,
+        "whether a busy pool batches the inserts of several requests"),
 }
 
 // The parsers of the settings. Each error is appended to the variable's name, so it begins with a

@@ -72,3 +72,17 @@ pub struct Drug {
     #[dd(deleted)]
     pub deleted_at: Option<DateTime<Utc>>,
 }
+
+#[derive(Debug, Table)]
+pub struct Reading {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(tenant)]
+    pub clinic_id: i64,
+    #[dd(index, references(Doctor.id))]
+    pub doctor_id: i32,
+    #[dd(type = "varchar(12)")]
+    pub mark: String,
+    #[dd(default = "CURRENT_TIMESTAMP")]
+    pub created_at: DateTime<Utc>,
+}

@@ -6,7 +6,7 @@ use doudou_orm_tests::clinic::Drug;
 use doudou_orm_tests::clinic_dao::drug::{CODE, DOSE, ID, PRICE, STOCK, unique::CODE_IDX};
 use doudou_orm_tests::clinic_dao::{TABLES, drug};
 use doudou_test_support::orm::connect;
-use doudou_test_support::{fails, mysql_server};
+use doudou_test_support::{fails, mysql_server, postgres_server};
 use futures_util::TryStreamExt as _;
 
 use crate::recording::recorded;
@@ -75,7 +75,10 @@ async fn rows_with_optional_columns_share_statements_and_end_as_single_writes_wo
         });
         let statements = statements.await;
         assert_eq!(values().await, expected);
+        // SQLite can't omit the dose, which has a default.
         assert!(statements <= 10 || db.backend() == Backend::Sqlite, "{statements}");
+        let with_dose = (100..130).map(|code| line(code, 1).with(DOSE.set(1)));
+        assert_eq!(statements_of(async { _ = db.insert_many(with_dose).await.unwrap() }).await, 1);
 
         // Code 14 sets every column, so only its upsert may restore a row.
         db.delete_where(CODE.is_in([14, 15])).await.unwrap();
@@ -171,4 +174,33 @@ async fn a_cursor_page_among_nulls_reads_only_its_rows() {
         }
     })
     .await;
+}
+
+#[tokio::test]
+async fn postgres_does_not_sort_all_nulls_for_each_page_or_batch() {
+    for server in postgres_server::servers() {
+        let database = server.database("bulk").await;
+        let db = connect(&database.url, &[]).await;
+        db.sync(TABLES).await.unwrap();
+        db.insert_many((0..10_000).map(|code| line(code, code % 3 * 3))).await.unwrap();
+        database.run("ANALYZE drug").await.unwrap();
+
+        let query = || drug::all().sort(STOCK.asc());
+        let cursor = db.page_after(query(), None, 3000).await.unwrap().next;
+        let work = async |db: Db| {
+            let sql = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables \
+                       WHERE relname = 'drug'";
+            let total = async || db.query::<(i64,)>(sql, ()).await.map(|rows| rows[0].0);
+            // A large table has the same effect.
+            db.execute("SET LOCAL enable_seqscan = off", ()).await?;
+            let before = total().await?;
+            let page = db.page_after(query(), cursor.as_deref(), 20).await?;
+            assert!(page.items.iter().all(|row| row.stock.is_none()));
+            let between = total().await?;
+            streamed(&db, query()).await;
+            Ok::<_, Error>((between - before, total().await? - between))
+        };
+        let (page, stream) = db.transaction(work).await.unwrap();
+        assert!(page < 200 && stream < 30_000, "{page} and {stream} rows");
+    }
 }

@@ -439,7 +439,12 @@ impl<T> Order<T> {
     }
 
     /// Passes a permit on to the next waiter that `fits`, without ending it.
-    pub(super) fn pass_on(&mut self, id: u64, fits: fn(&T) -> bool, now: Instant) -> Option<T> {
+    pub(super) fn pass_on(
+        &mut self,
+        id: u64,
+        fits: impl Fn(&T) -> bool,
+        now: Instant,
+    ) -> Option<T> {
         let at = self.holds.iter().position(|hold| hold.id == id)?;
         self.dispatch(now);
         let next = self.choose(|_, waiter| fits(&waiter.reply), now)?;

@@ -27,9 +27,6 @@ const MAX_COUNTED_WAITERS: u8 = 4;
 pub trait Parcel: Any + Send {
     /// Starts the work. It must not block.
     fn start(self: Box<Self>, permit: Permit);
-
-    /// Whether [`Permit::pass_on`] may return it.
-    fn can_follow(&self) -> bool;
 }
 
 struct Reply {
@@ -410,12 +407,17 @@ fn poll_wakeup(
 }
 
 impl Permit {
-    /// Takes the next parcel that can run under this permit too. Its [`Queue::submit`] returns when
-    /// the second value is dropped, so that its caller needs only one wakeup.
-    pub fn pass_on(&self) -> Option<(Box<dyn Parcel>, impl Send + use<>)> {
-        let fits = |reply: &Reply| reply.parcel.as_ref().is_some_and(|parcel| parcel.can_follow());
-        let reply = self.queue.change(|order| order.pass_on(self.id, fits, Instant::now()))?;
-        Some((reply.parcel?, reply.sender))
+    /// Takes the next parcel that `fits` under this permit too, and is first in its lane. Its
+    /// [`Queue::submit`] returns when the second value is dropped, so that its caller needs only one
+    /// wakeup.
+    pub fn pass_on<P: Parcel>(&self, fits: &dyn Fn(&P) -> bool) -> Option<(P, impl Send + use<P>)> {
+        let can_follow = |reply: &Reply| {
+            let parcel = reply.parcel.as_deref().map(|parcel| parcel as &dyn Any);
+            parcel.and_then(<dyn Any>::downcast_ref).is_some_and(fits)
+        };
+        let reply =
+            self.queue.change(|order| order.pass_on(self.id, can_follow, Instant::now()))?;
+        Some((*(reply.parcel? as Box<dyn Any>).downcast().ok()?, reply.sender))
     }
 
     /// Returns the permit as if it had been held for `cost`.
@@ -471,10 +473,6 @@ mod tests {
     impl Parcel for Numbered {
         fn start(self: Box<Self>, _: Permit) {
             self.started.lock().unwrap().push(self.number);
-        }
-
-        fn can_follow(&self) -> bool {
-            false
         }
     }
 

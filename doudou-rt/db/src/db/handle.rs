@@ -14,6 +14,8 @@ use doudou_context::recording;
 use super::accounts::Accounts;
 use super::checkout::{Checkout, Pinned, Slot};
 use super::given_key::KeyTriggers;
+#[cfg(feature = "mysql")]
+use super::insert_batch::Verdicts;
 use super::operation::Operation;
 use super::session::Session;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
@@ -77,6 +79,8 @@ pub(super) struct Shared {
     pub(super) uses_returning: bool,
     #[cfg(any(feature = "mysql", feature = "pipeline"))]
     pub(super) lanes: Lanes,
+    #[cfg(feature = "mysql")]
+    pub(super) batched_tables: Verdicts,
     /// The tables whose upsert in one statement was refused, as for a rule or a missing right.
     pub(super) unmergeable: TableSet,
     /// The tables whose rows the account may insert, but not lock for an update.
@@ -157,6 +161,8 @@ impl Db {
             uses_returning: true,
             #[cfg(any(feature = "mysql", feature = "pipeline"))]
             lanes: Lanes::default(),
+            #[cfg(feature = "mysql")]
+            batched_tables: Verdicts::default(),
             unmergeable: TableSet::default(),
             append_only: TableSet::default(),
             key_triggers: KeyTriggers::default(),

@@ -19,7 +19,7 @@ use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Change, Changes, Function, Node, Projection, Rows, Select, Term};
-use crate::sql::{Capabilities, InsertMode, Layout};
+use crate::sql::{Builder, Capabilities, InsertMode, Layout};
 use crate::table::{Column, Initial, Shape, Table as _, Type};
 use crate::value::{Bound, Fetched};
 
@@ -130,7 +130,7 @@ impl<S: Tenancy> Db<S> {
     /// Inserts all rows in order, or none. Returns their number.
     ///
     /// Consecutive rows share a statement, within the server's limits. They must agree in whether they
-    /// set a key or a column with a computed default. On SQLite, they must set the same columns.
+    /// set a key or a column with a computed default. On SQLite, that holds for any default.
     ///
     /// An empty list inserts nothing. To get the stored rows, use
     /// [`upsert_many`](Self::upsert_many). To skip duplicates, call
@@ -160,6 +160,13 @@ impl<S: Tenancy> Db<S> {
 
 impl Db {
     async fn insert_row(&self, row_type: RowType, row: Changes) -> Result<AnyRow> {
+        #[cfg(feature = "mysql")]
+        if let Some(row) = self.row_for_batch(row_type.shape, &row)
+            && let Some(result) = Box::pin(self.insert_in_batch(row_type, row)).await
+        {
+            return result;
+        }
+
         self.write(Operation::Insert, Access::Shared, move |session| {
             Box::pin(async move {
                 let inserted = session.insert(row_type.shape, row, None).await;
@@ -221,8 +228,7 @@ fn first_batch_length(rows: &[Changes], layout: &Layout, can: &Capabilities) -> 
     let mut arguments = 0;
     for row in rows.iter().take(max_rows) {
         arguments += row.0.len();
-        let can_share = is_alike(first, row)
-            || can.lists_defaults && differ_only_in_optional_values(first, row, layout);
+        let can_share = is_alike(first, row) || differ_only_in_optional_values(first, row, layout);
         if !can_share || arguments > can.max_arguments {
             break;
         }
@@ -238,7 +244,7 @@ fn first_batch_length(rows: &[Changes], layout: &Layout, can: &Capabilities) -> 
 }
 
 /// Whether two rows set the same columns, each in the same way.
-fn is_alike(first: &Changes, second: &Changes) -> bool {
+pub(super) fn is_alike(first: &Changes, second: &Changes) -> bool {
     first.0.iter().map(kind_of).eq(second.0.iter().map(kind_of))
 }
 
@@ -246,12 +252,13 @@ fn kind_of((column, change): &(usize, Change)) -> (usize, Discriminant<Change>) 
     (*column, discriminant(change))
 }
 
-/// Whether two rows are alike apart from plain values for which a statement can have `DEFAULT`.
+/// Whether two rows are alike apart from plain values that a row of a statement can omit.
 fn differ_only_in_optional_values(first: &Changes, second: &Changes, layout: &Layout) -> bool {
     let is_required = |(at, change): &&(usize, Change)| {
         let column = &layout.columns[*at];
         // A computed default may depend on the order of the columns.
         let is_optional = matches!(column.default, None | Some(Initial::Literal(_)))
+            && layout.forms[*at].omitted.is_some()
             && !column.is_auto
             && !layout.shape.key().contains(at);
         !is_optional || !matches!(change, Change::To(_))
@@ -261,7 +268,7 @@ fn differ_only_in_optional_values(first: &Changes, second: &Changes, layout: &La
 }
 
 /// Estimates the bytes that a change takes in a statement of at most `max_bytes`.
-fn change_size(change: &Change, max_bytes: usize) -> usize {
+pub(super) fn change_size(change: &Change, max_bytes: usize) -> usize {
     match change {
         Change::To(value) => value_size(value),
         Change::Computed(formula) => {
@@ -325,7 +332,7 @@ impl NewKey {
 }
 
 /// Whether a new row gets a default or a generated value that its field may be unable to read.
-fn may_get_unreadable_value(row: &Changes, layout: &Layout) -> bool {
+pub(super) fn may_get_unreadable_value(row: &Changes, layout: &Layout) -> bool {
     layout.columns.iter().enumerate().any(|(at, column)| {
         let is_foreign = layout.forms[at].is_foreign && !column.is_auto;
         row.get(at).is_none() && (column.may_compute_unreadable() || is_foreign)
@@ -338,6 +345,40 @@ pub(super) fn generated_id(given: Option<&Bound>, reported: u64) -> i128 {
     match given {
         Some(&Bound::Integer(id)) if reported == 0 || id as u64 == reported => id,
         _ => reported.into(),
+    }
+}
+
+impl Builder {
+    /// Fails if a row would get a literal default that its field cannot read.
+    pub(super) fn check_defaults(
+        &self,
+        shape: &'static Shape,
+        columns: &[Column],
+        row: &Changes,
+    ) -> Result<()> {
+        for (at, column) in columns.iter().enumerate() {
+            if let Some(Initial::Literal(text)) = &column.default
+                && !column.is_always_readable
+                && !matches!(column.ty, Type::Time(_))
+                && row.get(at).is_none()
+            {
+                self.check(shape, at, Bound::Text(text.clone()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the values that every new row gets, and removes those that the database computes.
+    pub(super) fn complete(
+        &self,
+        shape: &'static Shape,
+        columns: &[Column],
+        row: &mut Changes,
+    ) -> Result<()> {
+        omit_computed(row, columns);
+        self.give_tenant(shape, row)?;
+        add_lost_defaults(row, shape, columns);
+        self.check_defaults(shape, columns, row)
     }
 }
 
@@ -362,7 +403,7 @@ impl Session<'_> {
         let mut inserted = 0;
         for batch in batches {
             for alike in batch.chunk_by(is_alike) {
-                self.check_defaults(shape, &layout.columns, &alike[0])?;
+                self.builder.check_defaults(shape, &layout.columns, &alike[0])?;
             }
             let mode = InsertMode { lock, ..InsertMode::default() };
             let statement = self.builder.insert(shape, batch, mode)?;
@@ -376,38 +417,6 @@ impl Session<'_> {
             layout.columns[column].check_all(&found)?;
         }
         Ok(inserted)
-    }
-
-    /// Fails if a row would get a literal default that its field cannot read.
-    pub(super) fn check_defaults(
-        &self,
-        shape: &'static Shape,
-        columns: &[Column],
-        row: &Changes,
-    ) -> Result<()> {
-        for (at, column) in columns.iter().enumerate() {
-            if let Some(Initial::Literal(text)) = &column.default
-                && !column.is_always_readable
-                && !matches!(column.ty, Type::Time(_))
-                && row.get(at).is_none()
-            {
-                self.builder.check(shape, at, Bound::Text(text.clone()))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds the values that every new row gets, and removes those that the database computes.
-    pub(super) fn complete(
-        &self,
-        shape: &'static Shape,
-        columns: &[Column],
-        row: &mut Changes,
-    ) -> Result<()> {
-        omit_computed(row, columns);
-        self.builder.give_tenant(shape, row)?;
-        add_lost_defaults(row, shape, columns);
-        self.check_defaults(shape, columns, row)
     }
 
     /// Returns the values that a new row sets in some columns, as these store them. A value that is
@@ -465,11 +474,11 @@ impl Session<'_> {
         lock: Option<Index>,
     ) -> Result<Fetched> {
         let layout = self.builder.layout(shape);
-        self.complete(shape, &layout.columns, &mut row)?;
+        self.builder.complete(shape, &layout.columns, &mut row)?;
 
         let source = self.insert_source();
         let returning = source == RowSource::Returning;
-        let mode = InsertMode { returning, only_key: false, lock };
+        let mode = InsertMode { returning, lock, ..InsertMode::default() };
         let key = self.new_key(shape, &layout, &row, source)?;
         let is_account = self.shared.accounts.has(shape);
 

@@ -79,10 +79,10 @@ impl Session<'_> {
             return Ok(Key::within(found, shape));
         }
 
-        self.complete(shape, &layout.columns, &mut row)?;
+        self.builder.complete(shape, &layout.columns, &mut row)?;
         let given_key = self.given_values(shape, shape.key(), &row);
         let mut rows = [row];
-        let mode = InsertMode { returning, only_key: true, lock: None };
+        let mode = InsertMode { returning, only_key: true, ..InsertMode::default() };
         let statement = self.builder.insert(shape, &mut rows, mode)?;
         let done = self.write(statement, returning, &rows, None).await?;
 

@@ -115,7 +115,7 @@ impl Session<'_> {
         let layout = builder.layout(shape);
         let mut row = upsert.row.clone();
         add_lost_defaults(&mut row, shape, &layout.columns);
-        self.check_defaults(shape, &layout.columns, &row).ok()?;
+        self.builder.check_defaults(shape, &layout.columns, &row).ok()?;
 
         let rows = among.having(columns, values.clone());
         let update = if changes.0.is_empty() {

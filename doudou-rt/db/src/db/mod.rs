@@ -10,6 +10,8 @@ mod foreign_keys;
 mod given_key;
 mod handle;
 mod insert;
+#[cfg(feature = "mysql")]
+mod insert_batch;
 mod inserted_key;
 mod jobs;
 mod joined;

@@ -15,8 +15,8 @@
 //! for one of the free connections.
 //!
 //! If the round trip fails or is slow, each read is repeated on a connection of its own, and gets
-//! its own error. Writes are never batched: they can't be repeated safely, and would have to wait
-//! behind a slow one.
+//! its own error. Writes can't be repeated like that; `insert_batch` has the
+//! only ones that are batched.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

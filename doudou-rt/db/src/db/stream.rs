@@ -50,7 +50,7 @@ impl<S: Tenancy> Db<S> {
     /// match. It finds its rows in one of two ways:
     ///
     /// - If a declared index has the order of the query, a batch continues after the last row. The
-    ///   stream's memory is constant.
+    ///   stream's memory is constant. On PostgreSQL, the index must be unique or include the key.
     /// - With any other order, or with an `is_in` of more than 500 values, the stream first reads the
     ///   keys of all rows, and holds them. It then omits the rows that are added later.
     ///
@@ -164,18 +164,27 @@ impl Db {
                 }
                 _ => (None, false),
             });
-            // An index ends with the primary key.
+            // Without the key, each batch would sort all rows that tie with its first one.
+            let is_key =
+                |name: &str| shape.position(name).is_some_and(|at| shape.key().contains(&at));
+            let is_required =
+                |name: &str| shape.position(name).is_some_and(|at| !select.is_nullable(at));
+            let is_unique = index.kind == IndexKind::Unique && index.columns().all(is_required);
+            let orders_ties =
+                builder.can.indexes_have_key || is_unique || index.columns().any(is_key);
+
             let key = shape.key().iter().map(|at| (Some(*at), false));
             let mut parts = parts.chain(key).filter(|(at, _)| !at.is_some_and(is_fixed));
 
             let mut direction = None;
-            sorts.iter().all(|sort| {
-                parts.next().is_some_and(|(at, descending)| {
-                    let is_backwards = descending != sort.descending;
-                    at == Some(sort.term.column)
-                        && *direction.get_or_insert(is_backwards) == is_backwards
+            orders_ties
+                && sorts.iter().all(|sort| {
+                    parts.next().is_some_and(|(at, descending)| {
+                        let is_backwards = descending != sort.descending;
+                        at == Some(sort.term.column)
+                            && *direction.get_or_insert(is_backwards) == is_backwards
+                    })
                 })
-            })
         };
         let is_ordered = |index: &&Index| {
             !matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)

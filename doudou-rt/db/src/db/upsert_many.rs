@@ -31,7 +31,7 @@ impl<S: Tenancy> Db<S> {
     /// none. Returns the stored rows in the same order.
     ///
     /// Up to 200 consecutive rows share three statements, and one update for each set of columns that
-    /// they change. On SQLite, they must set the same columns.
+    /// they change. The limits of [`insert_many`](Self::insert_many) apply too.
     ///
     /// The rows are written one by one, which is slower, in these cases:
     ///

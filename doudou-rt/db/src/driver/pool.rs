@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use doudou_context::boxed;
-use doudou_context::overload::{Flow, Permit, Queue, Resource, harmless};
+use doudou_context::overload::{Flow, Parcel, Permit, Queue, Resource, harmless};
 use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
@@ -237,7 +237,14 @@ impl Pool {
         BACKGROUND.try_with(|()| ()).is_ok()
     }
 
-    fn place(self: &Arc<Self>, _permit: Permit) -> Place {
+    /// Queues work that starts when it gets a permit. Returns `false` if the wait was too long.
+    #[cfg_attr(not(feature = "mysql"), expect(dead_code, reason = "no insert is batched"))]
+    pub(crate) async fn submit(&self, flow: Flow, parcel: Box<dyn Parcel>) -> bool {
+        self.permits.submit(flow, self.wait, parcel).await
+    }
+
+    /// Returns the place for one of this pool's permits.
+    pub(crate) fn place(self: &Arc<Self>, _permit: Permit) -> Place {
         Place { pool: Arc::clone(self), _permit, _background: None, _turn: None }
     }
 

@@ -8,6 +8,7 @@
 //! | `db_statement_errors_total` | counter | `table`, `operation` | Failed statements. |
 //! | `db_pool_wait_seconds` | histogram | | Time spent waiting for a connection from the pool. On SQLite, it also covers the wait for other writers to finish. |
 //! | `db_batch_reads` | histogram | | The number of reads that one round trip serves while reads are batched. |
+//! | `db_batch_inserts` | histogram | | The number of inserts that one statement stores while inserts are batched. |
 //! | `db_pool_connections` | gauge | `state` | Open connections: `idle` or `busy`. |
 //! | `db_pools_full` | gauge | | Exhausted pools: all their connections are in use, or operations are waiting for one. |
 //! | `db_table_changes` | gauge | `service`, `state` | The number of unfinished schema migrations. `state` is `postponed`, `left` (you must apply them yourself) or `failed` (1 if the last sync failed). |
@@ -37,6 +38,8 @@ pub(crate) struct Metrics {
         expect(dead_code, reason = "nothing is batched")
     )]
     pub(crate) batches: Histogram,
+    #[cfg_attr(not(feature = "mysql"), expect(dead_code, reason = "no insert is batched"))]
+    pub(crate) insert_batches: Histogram,
     pub(crate) table_changes: IntGaugeVec,
     connections: IntGaugeVec,
     full: IntGauge,
@@ -92,9 +95,12 @@ impl Metrics {
         )?;
         let waits =
             Histogram::with_opts(times("db_pool_wait_seconds", "Time to get a connection."))?;
-        let batches =
-            HistogramOpts::new("db_batch_reads", "Reads of a busy pool in one round trip.");
-        let batches = Histogram::with_opts(batches.buckets(vec![1.0, 2.0, 4.0, 8.0, 16.0, 32.0]))?;
+        let sizes = |name, help| {
+            let buckets = vec![1.0, 2.0, 4.0, 8.0, 16.0, 32.0];
+            Histogram::with_opts(HistogramOpts::new(name, help).buckets(buckets))
+        };
+        let batches = sizes("db_batch_reads", "Reads of a busy pool in one round trip.")?;
+        let insert_batches = sizes("db_batch_inserts", "Inserts of a busy pool in one statement.")?;
         let connections =
             IntGaugeVec::new(Opts::new("db_pool_connections", "Open connections."), &["state"])?;
         let table_changes = IntGaugeVec::new(
@@ -103,13 +109,14 @@ impl Metrics {
         )?;
         let full = IntGauge::new("db_pools_full", "Pools whose connections are all in use.")?;
         let registry = Registry::new();
-        let all: [Box<dyn Collector>; 7] = [
+        let all: [Box<dyn Collector>; 8] = [
             Box::new(full.clone()),
             Box::new(table_changes.clone()),
             Box::new(statements.clone()),
             Box::new(errors.clone()),
             Box::new(waits.clone()),
             Box::new(batches.clone()),
+            Box::new(insert_batches.clone()),
             Box::new(connections.clone()),
         ];
         all.into_iter().try_for_each(|metric| registry.register(metric))?;
@@ -121,6 +128,7 @@ impl Metrics {
             errors,
             waits,
             batches,
+            insert_batches,
             table_changes,
             connections,
             full,

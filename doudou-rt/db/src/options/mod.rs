@@ -89,6 +89,9 @@ pub struct Options {
     /// `DB_SHARE_READS`: whether a pipeline batches all typed reads while the pool is busy, and not
     /// only those with a bounded cost. A slow read may then run twice. Default: `false`.
     pub share_reads: bool,
+    /// `DB_BATCH_INSERTS`: whether the inserts of several requests share a statement while the pool
+    /// is busy, on MariaDB. Default: `true`.
+    pub batch_inserts: bool,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
@@ -183,6 +186,7 @@ impl Options {
             pipeline,
             batch_reads: declared::BATCH_READS.read(values)?,
             share_reads: declared::SHARE_READS.read(values)?,
+            batch_inserts: declared::BATCH_INSERTS.read(values)?,
             slow: millis(declared::SLOW_MS.read(values)?),
             sync: match declared::SYNC.read(values)? {
                 None if development => SyncMode::Apply,

@@ -3,10 +3,10 @@
 use std::sync::OnceLock;
 
 use doudou_connect::settings::{
-    ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BATCH_READS, BLOCKING_ROWS, DATABASE_URL,
-    DIRECT_URL, FINISH_RENAMES, KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS,
-    ROLLBACK_WINDOW, SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE, TIME_ZONE_CONFIRMED,
-    TIMEOUT_MS, WAIT_MS,
+    ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BATCH_INSERTS, BATCH_READS, BLOCKING_ROWS,
+    DATABASE_URL, DIRECT_URL, FINISH_RENAMES, KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX,
+    REPLICA_MAX_LAG, REPLICAS, ROLLBACK_WINDOW, SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE,
+    TIME_ZONE_CONFIRMED, TIMEOUT_MS, WAIT_MS,
 };
 use doudou_connect::{Target, Zone};
 
@@ -120,6 +120,7 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
         (PIPELINE.about, options.pipeline.to_string()),
         (BATCH_READS.about, options.batch_reads.to_string()),
         (SHARE_READS.about, options.share_reads.to_string()),
+        (BATCH_INSERTS.about, options.batch_inserts.to_string()),
     ];
     let setting = |(about, value): (About, _)| Setting { about, value, source: source(about.name) };
     values.map(setting).into()

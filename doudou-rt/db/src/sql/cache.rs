@@ -213,7 +213,8 @@ impl Outline {
     ) -> Vec<usize> {
         let mut outline = Self::new(shape, Kind::Insert);
         outline.key.push(count);
-        outline.key.extend([mode.returning, mode.only_key, mode.lock.is_some()].map(usize::from));
+        let InsertMode { returning, only_key, lock, never_waits } = mode;
+        outline.key.extend([returning, only_key, lock.is_some(), never_waits].map(usize::from));
         outline.add_assigned_columns(row);
         outline.key
     }

@@ -62,8 +62,10 @@ pub(crate) struct Capabilities {
     pub(crate) ordered_join_hint: Option<&'static str>,
     /// Whether a lookup in the index of an integer column can round the value that it looks for.
     pub(crate) rounds_in_lookups: bool,
-    /// Whether a row of an insert can have `DEFAULT` in place of a value.
-    pub(crate) lists_defaults: bool,
+    /// Whether every index ends with the primary key, and so has ties in its order.
+    pub(crate) indexes_have_key: bool,
+    /// The means to insert the rows of several callers together, if that is safe.
+    pub(crate) insert_batches: Option<InsertBatches>,
     /// Whether the server sorts the rows that `IS NULL` has found by that column again, although an
     /// index has their order.
     pub(crate) sorts_found_nulls: bool,
@@ -140,6 +142,8 @@ pub(crate) struct Form {
     pub(crate) is_foreign: bool,
     /// The reason why the field cannot write or compare the column, if it cannot.
     pub(crate) refusal: Option<&'static str>,
+    /// The SQL that a row of an insert has in place of omitting the column, if there is such SQL.
+    pub(crate) omitted: Option<&'static str>,
 }
 
 impl Form {
@@ -156,6 +160,7 @@ impl Form {
             equality,
             is_foreign: false,
             refusal: None,
+            omitted: Some("DEFAULT"),
         }
     }
 
@@ -433,4 +438,15 @@ pub(crate) fn write_window(
         let _ = sql.write_str(" OFFSET ");
         by.prepare_value(offset.into(), sql);
     }
+}
+
+/// The SQL for the inserts of several callers in one statement.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(feature = "mysql"), expect(dead_code, reason = "no insert is batched"))]
+pub(crate) struct InsertBatches {
+    /// Makes the statement after it fail instead of waiting for any lock.
+    pub(crate) no_wait: &'static str,
+    /// A query that has a row if a failed insert into a table can be repeated without harm. Its
+    /// arguments are the name of the table, three times, and that of its `auto` column.
+    pub(crate) admits_table: &'static str,
 }

@@ -40,6 +40,8 @@ pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use confine::OTHER_TENANT;
 pub(crate) use confine::views::Finding;
+#[cfg(feature = "mysql")]
+pub(crate) use dialect::InsertBatches;
 pub(crate) use dialect::{
     Capabilities, Conversion, Dialect, Equality, Form, fill, write_query, write_window,
 };

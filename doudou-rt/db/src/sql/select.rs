@@ -1,6 +1,6 @@
 //! Builds `SELECT` statements.
 
-use doudou_model::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
+use doudou_model::declared::{ForeignKey, Index, IndexKey, IndexPart, Nulls};
 use sea_query::{BinOper, Expr, ExprTrait as _, LockType, Query, QueryStatement, SelectStatement};
 
 use super::builder::{Builder, Effect, Lock, Reads, Statement, Writer};
@@ -10,9 +10,10 @@ use super::folded::sort_name;
 use super::formula::formula_name;
 use super::omission::check_joins;
 use super::scope::Scope;
-use super::tree::{Change, Function, Node, Projection, Rows, Select, Sort, Term};
+use super::tree::{Change, Function, Node, Projection, Right, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
 use crate::table::Shape;
+use crate::value::Bound;
 
 /// The largest limit or offset that every database accepts.
 const UNLIMITED: u64 = i64::MAX.unsigned_abs();
@@ -88,11 +89,9 @@ impl Builder {
             ];
         }
 
-        let within = |range: Node| {
+        let within = |mut range: Node| {
             let mut select = select.clone();
-            if self.can.sorts_found_nulls {
-                select.sorts.retain(|sort| !range.requires_null(sort.term));
-            }
+            self.avoid_sorting_nulls(&mut select, &mut range);
             select.rows.node = select.rows.node.combine(BinOper::And, range);
             select
         };
@@ -103,6 +102,31 @@ impl Builder {
         let parts: Vec<Select> = ranges.into_iter().map(within).collect();
         self.cached(Outline::union(self, &parts), || self.union_of_parts(select, &parts))
             .map(|statement| reading(statement, select))
+    }
+
+    /// Keeps the server from sorting all rows of a range in which a sort key is `NULL`.
+    fn avoid_sorting_nulls(&self, select: &mut Select, range: &mut Node) {
+        let is_null = |sort: &Sort| {
+            sort.path.is_empty()
+                && (range.requires_null(sort.term) || select.rows.node.requires_null(sort.term))
+        };
+        let Some(at) = select.sorts.iter().position(is_null) else { return };
+        let (term, Some(next)) = (select.sorts[at].term, select.sorts.get(at + 1)) else { return };
+
+        let shape = select.rows.shape;
+        let has_both = |index: &Index| {
+            let columns: Vec<_> = index.columns().map(|name| shape.position(name)).collect();
+            columns.array_windows().any(|pair| *pair == [Some(term.column), Some(next.term.column)])
+        };
+        if self.can.sorts_found_nulls && !select.rows.node.requires_null(term) {
+            // This alternative is never true, but makes the server read the index in its order.
+            let never = Node::Compare(term, BinOper::SmallerThan, Right::Value(Bound::Null));
+            *range = range.clone().combine(BinOper::Or, never);
+        } else if self.can.sorts_found_nulls
+            || !self.can.indexes_have_key && !shape.indexes().any(has_both)
+        {
+            select.sorts.remove(at);
+        }
     }
 
     /// Joins queries with `UNION ALL`, and gives the whole the limit and offset of `select`.

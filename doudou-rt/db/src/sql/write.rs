@@ -22,7 +22,7 @@ tokio::task_local! {
     pub(crate) static KEEPS_TIMES: ();
 }
 
-/// The clauses of an `INSERT` after its values.
+/// The clauses of an `INSERT` around its values.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct InsertMode {
     /// Whether the statement returns the whole row.
@@ -33,6 +33,8 @@ pub(crate) struct InsertMode {
     ///
     /// After a plain insert has failed, updating the row could deadlock or not see it.
     pub(crate) lock: Option<Index>,
+    /// Whether the statement fails instead of waiting for a lock.
+    pub(crate) never_waits: bool,
 }
 
 /// The way in which the values of one column of an insert become arguments.
@@ -45,7 +47,8 @@ struct InsertedColumn<'a> {
 }
 
 impl Builder {
-    /// Inserts rows that all set the same columns in the same way. `rows` must not be empty.
+    /// Inserts rows, of which there is at least one. Those that set the same columns must do so in the
+    /// same way.
     ///
     /// Values are moved out of `rows`, except ids and those that can explain a violated foreign key.
     pub(crate) fn insert(
@@ -137,7 +140,8 @@ impl Builder {
             let mut values = Vec::with_capacity(columns.len());
             for column in &columns {
                 let Some(change) = row.get(*column) else {
-                    values.push(Expr::keyword_default());
+                    values
+                        .push(Expr::cust(scope.layout.forms[*column].omitted.unwrap_or("DEFAULT")));
                     continue;
                 };
                 // A formula without columns as inputs needs no old row.
@@ -184,7 +188,9 @@ impl Builder {
             if mode.lock.is_some() {
                 self.dialect.lock_conflict(&mut query, shape.table(), names[0]);
             }
-            self.writer().query(&QueryStatement::Insert(query))
+            let batches = self.can.insert_batches.filter(|_| mode.never_waits);
+            let start = batches.map_or("", |batches| batches.no_wait);
+            self.writer().text(start).query(&QueryStatement::Insert(query))
         };
 
         let writer = match mode {

@@ -1,6 +1,7 @@
-//! Reads by key that share one statement on MySQL and MariaDB.
+//! Reads by key, and inserts, that share one statement on MySQL and MariaDB.
 
 mod history;
+mod inserts;
 mod odd_keys;
 
 use std::time::Duration;

@@ -20,12 +20,28 @@ use crate::backend::lowered;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, NarrowColumns, Purpose,
-    Search, clock_text, coerce_now, date_text, decimal, fill, json_path, like, wildcards,
+    Capabilities, Conversion, Dialect, Equality, Form, Found, InsertBatches, Lookup, NarrowColumns,
+    Purpose, Search, clock_text, coerce_now, date_text, decimal, fill, json_path, like, wildcards,
     write_query, write_window,
 };
 use crate::table::{Column, Definition, Type, stated_charset};
 use crate::value::{Bound, FieldKind};
+
+/// Another engine would keep a part of a failed batch, and a trigger may write to such a table. If a
+/// batch takes a unique value back, two sessions that have waited for it deadlock.
+///
+/// MariaDB lists triggers also to an account that may only insert.
+const INSERT_BATCHES: InsertBatches = InsertBatches {
+    no_wait: "SET STATEMENT innodb_lock_wait_timeout = 0, lock_wait_timeout = 0 FOR ",
+    admits_table: "SELECT 1 FROM information_schema.tables \
+        WHERE table_schema = DATABASE() AND table_name = ? AND engine = 'InnoDB' \
+        AND NOT EXISTS (SELECT 1 FROM information_schema.triggers \
+            WHERE event_object_schema = DATABASE() AND event_object_table = ? \
+            AND event_manipulation = 'INSERT') \
+        AND NOT EXISTS (SELECT 1 FROM information_schema.statistics \
+            WHERE table_schema = DATABASE() AND table_name = ? AND non_unique = 0 \
+            GROUP BY index_name HAVING max(column_name = ?) = 0)",
+};
 
 pub(super) struct MySqlDialect {
     can: Capabilities,
@@ -67,7 +83,9 @@ impl MySqlDialect {
             // table. MariaDB does the same, and has no hint against it.
             ordered_join_hint: if is_mysql { Some("/*+ NO_BNL() */") } else { None },
             rounds_in_lookups: true,
-            lists_defaults: true,
+            indexes_have_key: true,
+            // The shortest lock timeout of MySQL is a second.
+            insert_batches: is_mariadb_from(10, 6).then_some(INSERT_BATCHES),
             sorts_found_nulls: true,
             infers_arguments: false,
             has_zero_dates: true,

@@ -45,11 +45,16 @@ struct Table {
     /// The `CREATE TABLE` statement.
     sql: String,
     /// The columns by their names in lower case. They are parsed when they are first needed.
-    columns: OnceLock<HashMap<String, Stored>>,
+    columns: OnceLock<HashMap<String, Column>>,
+}
+
+struct Column {
+    stored: Stored,
+    has_default: bool,
 }
 
 impl Table {
-    fn columns(&self) -> &HashMap<String, Stored> {
+    fn columns(&self) -> &HashMap<String, Column> {
         self.columns.get_or_init(|| read_columns(&self.sql))
     }
 }
@@ -79,7 +84,7 @@ impl Catalogue {
     /// Returns the table's decimals and times that doudou made, by their names in lower case.
     pub(super) fn encoded_columns(&self, table: &str) -> impl Iterator<Item = (&str, &Type)> {
         let columns = self.tables.get(table).into_iter().flat_map(Table::columns);
-        columns.filter_map(|(name, stored)| match stored {
+        columns.filter_map(|(name, column)| match &column.stored {
             Stored::Own(
                 ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. } | Type::Time(_)),
             ) => Some((name.as_str(), ty)),
@@ -89,6 +94,15 @@ impl Catalogue {
 
     /// Returns `None` for a column of a view, and for one that does not exist.
     pub(super) fn column(&self, table: &str, name: &str) -> Option<&Stored> {
+        Some(&self.find(table, name)?.stored)
+    }
+
+    /// Whether a column exists, and has no default.
+    pub(super) fn defaults_to_null(&self, table: &str, name: &str) -> bool {
+        self.find(table, name).is_some_and(|column| !column.has_default)
+    }
+
+    fn find(&self, table: &str, name: &str) -> Option<&Column> {
         let table = self.tables.get(&table.to_ascii_lowercase())?;
         table.columns().get(&name.to_ascii_lowercase())
     }
@@ -101,7 +115,7 @@ fn has_deferred_key(sql: &str) -> bool {
             .any(|pair| pair[0].is("INITIALLY") && pair[1].is("DEFERRED"))
 }
 
-fn read_columns(sql: &str) -> HashMap<String, Stored> {
+fn read_columns(sql: &str) -> HashMap<String, Column> {
     let mut definitions = Vec::<Vec<Token<'_>>>::new();
     let mut depth = 0;
     let mut is_strict = false;
@@ -118,7 +132,12 @@ fn read_columns(sql: &str) -> HashMap<String, Stored> {
             }
         }
     }
-    definitions.iter().filter_map(|definition| read_column(definition, is_strict)).collect()
+    let read = |definition: &Vec<Token<'_>>| {
+        let (name, stored) = read_column(definition, is_strict)?;
+        let has_default = definition.iter().any(|token| token.is("DEFAULT"));
+        Some((name, Column { stored, has_default }))
+    };
+    definitions.iter().filter_map(read).collect()
 }
 
 /// Returns the name and the storage of a column, or `None` for the definition of a constraint.

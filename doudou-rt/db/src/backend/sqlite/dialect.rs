@@ -46,7 +46,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     nests_wide_rows: true,
     ordered_join_hint: None,
     rounds_in_lookups: false,
-    lists_defaults: false,
+    indexes_have_key: true,
+    insert_batches: None,
     sorts_found_nulls: false,
     infers_arguments: false,
     has_zero_dates: false,
@@ -181,10 +182,12 @@ impl Dialect for SqliteDialect {
     }
 
     fn form(&self, table: &str, column: &Column) -> Form {
-        match &self.catalogue {
-            Some(catalogue) => forms::form(column, catalogue.column(table, &column.name)),
-            None => self.own_form(column),
-        }
+        let Some(catalogue) = &self.catalogue else {
+            return Form { omitted: None, ..self.own_form(column) };
+        };
+        // `VALUES` can't have `DEFAULT` here.
+        let omitted = catalogue.defaults_to_null(table, &column.name).then_some("NULL");
+        Form { omitted, ..forms::form(column, catalogue.column(table, &column.name)) }
     }
 
     fn own_form(&self, column: &Column) -> Form {

@@ -16,7 +16,6 @@
 
 mod write;
 
-use std::any::Any;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -51,10 +50,6 @@ impl Parcel for Queued {
     fn start(self: Box<Self>, turn: Permit) {
         self.runtime.clone().spawn(run_group(*self, Arc::new(turn)));
     }
-
-    fn can_follow(&self) -> bool {
-        self.access == Access::Shared
-    }
 }
 
 /// The source of a group's further writes.
@@ -75,8 +70,7 @@ impl Group {
         if is_late || size >= MAX_GROUP_SIZE {
             return None;
         }
-        let (parcel, receipt) = self.turn.pass_on()?;
-        let next: Queued = *(parcel as Box<dyn Any>).downcast().expect("all parcels are writes");
+        let (next, receipt) = self.turn.pass_on(&|next: &Queued| next.access == Access::Shared)?;
         self.receipts.push(Box::new(receipt));
         self.has_request |= next.is_request;
         Some(next.write)

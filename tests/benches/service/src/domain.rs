@@ -25,7 +25,8 @@ pub struct Customer {
     pub name: String,
 }
 
-#[derive(Debug, Table)]
+#[derive(Debug, Serialize, Deserialize, Table)]
+#[serde(rename_all = "camelCase")]
 #[dd(shared)]
 pub struct Purchase {
     #[dd(pk, auto)]

@@ -12,6 +12,9 @@ function request()
     return wrk.format("PATCH", "/books/" .. math.random(9000), headers, body)
   elseif load == "writes" or load == "mixed" and math.random(10) == 1 then
     return wrk.format("POST", "/books", headers, '{"title":"Persuasion","price":1250}')
+  elseif load == "orders" then
+    local body = '{"customer":' .. math.random(1000) .. ',"total":1250}'
+    return wrk.format("POST", "/purchases", headers, body)
   elseif load == "articles" then
     return wrk.format("GET", "/articles?offset=" .. 20 * math.random(0, 4))
   elseif load == "list" then

@@ -22,10 +22,19 @@ doudou_rt::include_tables!(pub mod dao, "domain");
 
 type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-const DATABASES: [&str; 7] =
-    ["sqlite", "mysql", "mysql-distant", "mariadb", "postgres", "distant", "pgbouncer"];
+const DATABASES: [&str; 8] = [
+    "sqlite",
+    "mysql",
+    "mysql-distant",
+    "mariadb",
+    "mariadb-distant",
+    "postgres",
+    "distant",
+    "pgbouncer",
+];
 /// The reads come first, so that they always find the same rows.
-const LOADS: [&str; 7] = ["get", "page", "list", "articles", "mixed", "writes", "patches"];
+const LOADS: [&str; 8] =
+    ["get", "page", "list", "articles", "mixed", "writes", "orders", "patches"];
 const SECONDS: u32 = 3;
 /// The time for which each load runs on Spring before it counts, so that the JVM compiles its code.
 const JVM_WARM_UP: u32 = 20;
@@ -86,30 +95,31 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
         compare("SQLite", &url, &["doudou", "sqlx"], loads)?;
     }
     let options = ["--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT"];
-    for way in databases.iter().filter(|name| name.starts_with("mysql")) {
-        let options = [&options[..], &["--sync-binlog=1"]].concat();
-        let server = mysql_server::private_mysql(way, &options);
+    for way in
+        databases.iter().filter(|name| name.starts_with("mysql") || name.starts_with("mariadb"))
+    {
+        let server = if way.starts_with("mysql") {
+            mysql_server::private_mysql(way, &[&options[..], &["--sync-binlog=1"]].concat())
+        } else {
+            mysql_server::private(way, &options, &[])
+        };
         let schema = Box::leak(Box::new(server)).database("bench").await;
         rows::fill(&schema.url).await?;
         let account = schema.account(MYSQL_GRANTS).await;
         let mut name = schema.server.name.clone();
         // MySQL offers TLS by itself, which only some of the drivers would use.
         let mut url = format!("{}?ssl-mode=disabled", account.url);
-        if *way == "mysql-distant" {
+        if way.ends_with("-distant") {
             let address = schema.url.split(['@', '/']).nth(3).ok_or("the URL has no address")?;
             url = url.replace(address, &delay::before(address)?);
             name += ", distant";
         }
-        let [one, other] =
-            if *way == "mysql-frameworks" { ["gin", "spring"] } else { ["sqlx", "mysql_async"] };
-        compare(&name, &url, &["doudou", one, other], loads)?;
-    }
-    if databases.contains(&"mariadb") {
-        let server = Box::leak(Box::new(mysql_server::private("", &options, &[])));
-        let schema = server.database("bench").await;
-        rows::fill(&schema.url).await?;
-        let account = schema.account(MYSQL_GRANTS).await;
-        compare(&schema.server.name, &account.url, &["doudou", "sqlx"], loads)?;
+        let sides: &[&str] = match *way {
+            "mysql-frameworks" => &["doudou", "gin", "spring"],
+            _ if schema.server.mariadb => &["doudou", "unbatched", "sqlx", "mysql_async"],
+            _ => &["doudou", "sqlx", "mysql_async"],
+        };
+        compare(&name, &url, sides, loads)?;
     }
     for way in databases.iter().filter(|name| ["postgres", "distant", "pgbouncer"].contains(name)) {
         let settings = "fsync = on\nsynchronous_commit = on\nfull_page_writes = on";
@@ -138,6 +148,8 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
 /// Whether a peer has the endpoint of a load.
 fn serves(peer: &str, load: &str, is_on_mysql: bool) -> bool {
     match load {
+        _ if peer == "unbatched" => ["writes", "orders"].contains(&load),
+        "orders" => peer == "mysql_async",
         "list" => ["mysql_async", "gin", "spring"].contains(&peer),
         "articles" => !["gin", "spring"].contains(&peer),
         "patches" => is_on_mysql,

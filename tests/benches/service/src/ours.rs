@@ -8,7 +8,7 @@ use doudou_rt::{Result, Server, Settings as _};
 use crate::api::BooksServer;
 use crate::dao::{book, line, purchase};
 use crate::domain::{Book, Purchase};
-use crate::svc::{Books, Draft, PurchaseView};
+use crate::svc::{Books, Draft, Order, PurchaseView};
 
 struct Shop(Db);
 
@@ -27,6 +27,10 @@ impl Books for Shop {
 
     async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
         Ok(self.0.patch(id, [book::TITLE.set(title), book::PRICE.set(price)]).await?)
+    }
+
+    async fn order(&self, Order { customer, total }: Order) -> Result<Purchase> {
+        Ok(self.0.insert(purchase::New { customer_id: customer, total }).await?)
     }
 
     async fn purchases(&self, after: i64) -> Result<Vec<PurchaseView>> {

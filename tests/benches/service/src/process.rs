@@ -41,7 +41,10 @@ impl Process {
     pub fn start(name: &str, url: &str) -> Result<Self> {
         let port = mysql_server::free_port();
         let mut own = Command::new(std::env::current_exe()?);
-        own.args(["--serve", name]);
+        match name {
+            "unbatched" => own.args(["--serve", "doudou"]).env("DB_BATCH_INSERTS", "false"),
+            _ => own.args(["--serve", name]),
+        };
         let start = Instant::now();
         let child = frameworks::command(name, url)
             .unwrap_or(own)
@@ -108,11 +111,9 @@ impl Process {
         };
         let cpu_micros = (used() - before) * 1e6 / requests;
         // The writes that wrk has abandoned must end before the next run.
-        std::thread::sleep(Duration::from_millis(if matches!(load, "mixed" | "writes") {
-            300
-        } else {
-            20
-        }));
+        std::thread::sleep(Duration::from_millis(
+            if matches!(load, "mixed" | "writes" | "orders") { 300 } else { 20 },
+        ));
         Ok(Sample {
             per_second: requests / micros * 1e6,
             p99_millis: p99 / 1000.0,

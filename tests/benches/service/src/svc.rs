@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use doudou_rt::Result;
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{Book, Customer, Line};
+use crate::domain::{Book, Customer, Line, Purchase};
 
 #[doudou_rt::service]
 pub trait Books {
@@ -20,6 +20,9 @@ pub trait Books {
 
     #[patch("/books/{id}")]
     async fn edit(&self, id: i64, book: Draft) -> Result<Book>;
+
+    #[post("/purchases")]
+    async fn order(&self, order: Order) -> Result<Purchase>;
 
     /// Lists the 20 purchases after an id.
     #[get("/purchases")]
@@ -40,4 +43,10 @@ pub struct PurchaseView {
 pub struct Draft {
     pub title: String,
     pub price: i32,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Order {
+    pub customer: i64,
+    pub total: i32,
 }

@@ -17,8 +17,8 @@ use conduit::users::svc::Profile;
 use serde::Deserialize;
 
 use crate::Result;
-use crate::domain::Book;
-use crate::svc::{Draft, PurchaseView};
+use crate::domain::{Book, Purchase};
+use crate::svc::{Draft, Order, PurchaseView};
 
 /// The default of sqlx and of doudou.
 const POOL_SIZE: usize = 10;
@@ -108,6 +108,9 @@ trait Store: Send + Sync + 'static {
     fn edit(&self, _id: i64, _book: Draft) -> impl Future<Output = Result<Book>> + Send {
         async { Err("patches are measured only on MySQL".into()) }
     }
+    fn order(&self, _order: Order) -> impl Future<Output = Result<Purchase>> + Send {
+        async { Err("of the drivers, only mysql_async takes orders".into()) }
+    }
     fn purchases(&self, _after: i64) -> impl Future<Output = Result<Vec<PurchaseView>>> + Send {
         async { Err("of the drivers, only mysql_async lists purchases".into()) }
     }
@@ -135,10 +138,11 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
         async |store: State<Arc<S>>, at: Query<Position>| reply(store.articles(at.after).await);
     let purchases =
         async |store: State<Arc<S>>, at: Query<Position>| reply(store.purchases(at.after).await);
+    let order = async |store: State<Arc<S>>, order: Json<Order>| reply(store.order(order.0).await);
     let router = Router::new()
         .route("/books/{id}", get(read).patch(edit))
         .route("/books", get(page).post(add))
-        .route("/purchases", get(purchases))
+        .route("/purchases", get(purchases).post(order))
         .route("/articles", get(articles))
         .with_state(Arc::new(store));
     let listener = tokio::net::TcpListener::bind(("127.0.0.1", port)).await?;
@@ -149,7 +153,7 @@ pub async fn serve(name: &str, url: &str, port: u16) -> Result<()> {
     match url.split(':').next() {
         _ if name == "tokio-postgres" => listen(with_tokio_postgres::connect(url)?, port).await,
         _ if name == "pipelined" => listen(with_tokio_postgres::pipelined(url).await?, port).await,
-        _ if name == "mysql_async" => listen(with_mysql_async::connect(url)?, port).await,
+        _ if name == "mysql_async" => listen(with_mysql_async::connect(url).await?, port).await,
         Some("sqlite") => listen(with_sqlx::sqlite(url).await?, port).await,
         Some("mysql") => listen(with_sqlx::mysql(url).await?, port).await,
         _ => listen(with_sqlx::postgres(url).await?, port).await,

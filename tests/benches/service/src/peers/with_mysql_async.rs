@@ -6,24 +6,32 @@ use mysql_async::Pool;
 use mysql_async::prelude::Queryable as _;
 
 use super::{
-    ARTICLES, ArticleRow, BookRow, COUNT, EDIT, INSERT, PAGE, POOL_SIZE, PURCHASES, READ, Sql,
+    ADD, ARTICLES, ArticleRow, BookRow, COUNT, EDIT, INSERT, PAGE, POOL_SIZE, PURCHASES, READ, Sql,
     Store, list,
 };
 use crate::Result;
-use crate::domain::{Book, Customer, Line};
-use crate::svc::{Draft, PurchaseView};
+use crate::domain::{Book, Customer, Line, Purchase};
+use crate::svc::{Draft, Order, PurchaseView};
+
+const ORDER: &str = "INSERT INTO purchase (customer_id, total) VALUES (?, ?)";
+const ORDER_RETURNING: &str = "INSERT INTO purchase (customer_id, total) VALUES (?, ?) \
+    RETURNING id, customer_id, total, created_at";
+const PURCHASE: &str = "SELECT id, customer_id, total, created_at FROM purchase WHERE id = ?";
 
 pub(super) struct MysqlAsync {
     pool: Pool,
+    has_returning: bool,
     sql: Sql,
 }
 
-pub(super) fn connect(url: &str) -> Result<MysqlAsync> {
+pub(super) async fn connect(url: &str) -> Result<MysqlAsync> {
     // It uses no TLS by default, and doesn't know sqlx's parameter for that.
     let url = url.split('?').next().unwrap_or(url);
     let pool = format!("pool_min={POOL_SIZE}&pool_max={POOL_SIZE}&reset_connection=false");
     let pool = Pool::from_url(format!("{url}?{pool}&prefer_socket=false"))?;
-    Ok(MysqlAsync { pool, sql: Sql::new(str::to_owned) })
+    let version: Option<String> = pool.get_conn().await?.query_first("SELECT version()").await?;
+    let has_returning = version.is_some_and(|version| version.contains("MariaDB"));
+    Ok(MysqlAsync { pool, has_returning, sql: Sql::new(str::to_owned) })
 }
 
 fn book(row: BookRow<NaiveDateTime>) -> Book {
@@ -45,6 +53,9 @@ impl Store for MysqlAsync {
 
     async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
         let mut connection = self.pool.get_conn().await?;
+        if self.has_returning {
+            return Ok(book(connection.exec_first(ADD, (title, price)).await?.ok_or("no row")?));
+        }
         connection.exec_drop(INSERT, (title, price)).await?;
         let id = connection.last_insert_id();
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
@@ -54,6 +65,19 @@ impl Store for MysqlAsync {
         let mut connection = self.pool.get_conn().await?;
         connection.exec_drop(EDIT, (title, price, id)).await?;
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
+    }
+
+    async fn order(&self, Order { customer, total }: Order) -> Result<Purchase> {
+        let mut connection = self.pool.get_conn().await?;
+        let row: Option<(_, _, _, NaiveDateTime)> = if self.has_returning {
+            connection.exec_first(ORDER_RETURNING, (customer, total)).await?
+        } else {
+            connection.exec_drop(ORDER, (customer, total)).await?;
+            let id = connection.last_insert_id();
+            connection.exec_first(PURCHASE, (id,)).await?
+        };
+        let (id, customer_id, total, created_at) = row.ok_or("no row")?;
+        Ok(Purchase { id, customer_id, total, created_at: created_at.and_utc() })
     }
 
     async fn purchases(&self, after: i64) -> Result<Vec<PurchaseView>> {

@@ -297,7 +297,7 @@ fn expected_json() -> Rejection {
     Problem::new(400).with_detail("the body is empty, a JSON body is expected").into()
 }
 
-fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection {
+pub(super) fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection {
     if bytes.is_empty() {
         return expected_json();
     }

@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 use super::values::is_list;
 use super::{Fields, Slot};
 use crate::body::shape::without_bom;
-use crate::codec::body::{check_encoding, collect, conformed, located};
+use crate::codec::body::{check_encoding, collect, conformed, located, not_json};
 use crate::codec::multipart::is_multipart;
 use crate::codec::place::invalid;
 use crate::codec::{Place, Rejection, Shape, form_pairs, from_json, strict};
@@ -122,8 +122,9 @@ impl Fields {
                 result = comparison.add_json(name, value);
             }
         });
-        // A value that is no object has no members.
-        let _ = serde_json::Deserializer::from_slice(without_bom(json)).deserialize_map(members);
+        // The first pass accepts a text that isn't Unicode.
+        let read = serde_json::Deserializer::from_slice(without_bom(json)).deserialize_map(members);
+        read.map_err(|error| not_json(json, &error, ""))?;
         result.and_then(|()| comparison.finish())
     }
 
@@ -183,6 +184,10 @@ impl<'q, 'b> Comparison<'q, 'b> {
 
     fn add_json(&mut self, name: String, value: &RawValue) -> Result<(), Rejection> {
         let Some(index) = self.member(&name)? else { return Ok(()) };
+        // Of two members with one name, the last counts.
+        if self.by_member.get(&index).is_some_and(|sent| sent.name == name) {
+            self.by_member.remove(&index);
+        }
         // These items take no memory.
         let length =
             serde_json::from_str::<Vec<IgnoredAny>>(value.get()).map_or(1, |all| all.len());

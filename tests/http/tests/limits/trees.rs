@@ -85,6 +85,7 @@ fn a_body_that_a_method_does_not_take_needs_no_more_memory_than_its_size() {
     let keys: Vec<_> = (0..100_000).map(|number| format!(r#""k{number}":1"#)).collect();
     for (json, status) in [
         (format!("{{{}}}", keys.join(",")), 200),
+        (format!(r#"{{"\ud800":1,{},"levels":2}}"#, keys.join(",")), 400),
         (format!(r#"{{"levels":[{}1]}}"#, "1,".repeat(500_000)), 400),
         (format!(r#"{{"levels":"{}"}}"#, "1".repeat(1_000_000)), 400),
     ] {

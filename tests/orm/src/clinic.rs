@@ -86,3 +86,13 @@ pub struct Reading {
     #[dd(default = "CURRENT_TIMESTAMP")]
     pub created_at: DateTime<Utc>,
 }
+
+#[derive(Debug, Table)]
+pub struct Ward {
+    #[dd(pk)]
+    pub id: i32,
+    pub beds: Option<i32>,
+    pub floor: i32,
+    #[dd(references(Ward.id))]
+    pub part_of: Option<i32>,
+}

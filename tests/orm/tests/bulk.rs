@@ -4,9 +4,10 @@ use doudou_context::recording::Kind;
 use doudou_db::{Backend, Db, Error, Insert, Query};
 use doudou_orm_tests::clinic::Drug;
 use doudou_orm_tests::clinic_dao::drug::{CODE, DOSE, ID, PRICE, STOCK, unique::CODE_IDX};
-use doudou_orm_tests::clinic_dao::{TABLES, drug};
+use doudou_orm_tests::clinic_dao::{TABLES, drug, ward};
 use doudou_test_support::orm::connect;
 use doudou_test_support::{fails, mysql_server, postgres_server};
+use doudou_test_tables::dao::team;
 use futures_util::TryStreamExt as _;
 
 use crate::recording::recorded;
@@ -131,14 +132,15 @@ async fn a_stream_has_the_rows_of_the_list_in_any_order() {
 async fn a_stream_that_holds_keys_omits_the_rows_that_no_longer_match() {
     on_all(TABLES, async |db| {
         db.insert_many((0..700).map(|code| drug::New { code, price: code })).await.unwrap();
-        let mut rows = db.stream(CODE.is_in(0..700).and(DOSE.eq(7)).sort(PRICE.asc()));
+        let mut rows = db.stream(CODE.is_in(0..701).and(DOSE.eq(7)).sort(PRICE.asc()));
         rows.try_next().await.unwrap();
 
         db.update_where(CODE.eq(600), CODE.set(-1)).await.unwrap();
         db.update_where(CODE.eq(601), DOSE.set(1)).await.unwrap();
         db.delete_where(CODE.eq(602)).await.unwrap();
+        db.update_where(CODE.eq(699), CODE.set(700)).await.unwrap();
         let codes: Vec<_> = rows.map_ok(|row| row.code).try_collect().await.unwrap();
-        assert!(codes.into_iter().eq((1..600).chain(603..700)));
+        assert!(codes.into_iter().eq((1..600).chain(603..699).chain([700])));
     })
     .await;
 }
@@ -202,5 +204,46 @@ async fn postgres_does_not_sort_all_nulls_for_each_page_or_batch() {
         };
         let (page, stream) = db.transaction(work).await.unwrap();
         assert!(page < 200 && stream < 30_000, "{page} and {stream} rows");
+    }
+}
+
+#[tokio::test]
+async fn a_batch_of_upserts_acts_as_its_rows_would_in_turn() {
+    on_all(TABLES, async |db| {
+        let ward = |id| ward::New { id, floor: 1 };
+        db.insert(ward(1)).await.unwrap();
+        let rows = [ward(2).with(ward::BEDS.set(9)), ward(1).with(ward::PART_OF.set(2))];
+        assert_eq!(db.upsert_many(rows, ward::unique::PRIMARY).await.unwrap()[1].part_of, Some(2));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_omitted_column_gets_a_default_that_only_the_database_knows() {
+    on_mysql(async |db| {
+        db.execute("ALTER TABLE ward MODIFY beds int DEFAULT (`floor` + 1) AFTER `floor`", ())
+            .await
+            .unwrap();
+        let row = |id, beds| ward::New { id, floor: 5 }.with(ward::BEDS.set_some(beds));
+        db.insert_many([row(1, Some(9)), row(2, None)]).await.unwrap();
+        assert_eq!(db.list(ward::all().select(ward::BEDS)).await.unwrap(), [Some(9), Some(6)]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn repeated_batches_of_neighbouring_keys_do_not_deadlock() {
+    for server in mysql_server::servers() {
+        let database = server.database("neighbours").await;
+        let db = crate::start(&database.url, &[]).await.unwrap();
+        for round in 0..10 {
+            // Two spellings of one key make each batch fail, and run again.
+            let import = async |caller: i32| {
+                let names = ["a", "b", "A"].map(|end| format!("{round}-{caller}{end}"));
+                db.upsert_many(names.map(|name| team::New { name }), team::unique::NAME_IDX).await
+            };
+            let results = futures_util::future::join_all((0..4).map(import)).await;
+            assert!(results.iter().all(Result::is_ok), "{results:?}");
+        }
     }
 }

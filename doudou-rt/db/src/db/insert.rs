@@ -130,7 +130,7 @@ impl<S: Tenancy> Db<S> {
     /// Inserts all rows in order, or none. Returns their number.
     ///
     /// Consecutive rows share a statement, within the server's limits. They must agree in whether they
-    /// set a key or a column with a computed default. On SQLite, that holds for any default.
+    /// set a key, a required column or one with a computed default. On SQLite, that holds for any default.
     ///
     /// An empty list inserts nothing. To get the stored rows, use
     /// [`upsert_many`](Self::upsert_many). To skip duplicates, call
@@ -256,8 +256,14 @@ fn kind_of((column, change): &(usize, Change)) -> (usize, Discriminant<Change>) 
 fn differ_only_in_optional_values(first: &Changes, second: &Changes, layout: &Layout) -> bool {
     let is_required = |(at, change): &&(usize, Change)| {
         let column = &layout.columns[*at];
-        // A computed default may depend on the order of the columns.
-        let is_optional = matches!(column.default, None | Some(Initial::Literal(_)))
+        // A computed default may depend on the order of the columns, and only a trigger could fill a
+        // required one.
+        let has_constant = match column.default {
+            None => column.is_nullable,
+            Some(Initial::Literal(_)) => true,
+            Some(_) => false,
+        };
+        let is_optional = has_constant
             && layout.forms[*at].omitted.is_some()
             && !column.is_auto
             && !layout.shape.key().contains(at);

@@ -259,6 +259,8 @@ async fn send(
             Some(done.rows)
         }
         Err(Error::Timeout | Error::Unconfirmed | Error::Connection(_)) => None,
+        // The error isn't the server's answer.
+        Err(_) if connection.physical().is_err() => None,
         Err(_) => {
             shared.batched_tables.set(shape, false, PAUSE);
             return None;

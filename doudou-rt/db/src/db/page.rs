@@ -74,8 +74,8 @@ impl<S: Tenancy> Db<S> {
     /// Earlier pages are not read. A malformed cursor, or one of another sort order, is
     /// [`Error::Invalid`].
     ///
-    /// The query must return whole rows of one table, and cannot sort by `of_parent` or
-    /// `of_children`. A `limit` or an `offset` is [`Error::Unsupported`].
+    /// The query must return whole rows of one table, and cannot sort by a function such as `lower`,
+    /// or by `of_parent` or `of_children`. A `limit` or an `offset` is [`Error::Unsupported`].
     ///
     /// A deep page is as fast as the first one if an index matches the sort order. On SQLite, no
     /// index can be used to sort by an enum or a decimal.

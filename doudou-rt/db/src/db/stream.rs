@@ -31,12 +31,23 @@ enum Rest {
 struct Listed {
     /// The query without its long lists.
     select: Select,
+    /// Its condition with them.
+    whole: Node,
     /// The columns that identify a row.
     key: Vec<usize>,
-    /// The columns that the long lists have tested. A batch tests that they still have these values.
+    /// The columns that the long lists have tested. A batch first tests only for the same values.
     tested: Vec<usize>,
     /// The values of each row in `key` and then in `tested`.
     values: std::vec::IntoIter<Bound>,
+}
+
+/// The next rows of a [`Listed`].
+struct Batch {
+    count: usize,
+    /// The condition for their keys.
+    keys: Node,
+    /// The query's condition, with their own values in place of the long lists.
+    unchanged: Node,
 }
 
 impl<S: Tenancy> Db<S> {
@@ -50,7 +61,8 @@ impl<S: Tenancy> Db<S> {
     /// match. It finds its rows in one of two ways:
     ///
     /// - If a declared index has the order of the query, a batch continues after the last row. The
-    ///   stream's memory is constant. On PostgreSQL, the index must be unique or include the key.
+    ///   stream's memory is constant, and a row that moves ahead is read again. On PostgreSQL, the
+    ///   index must be unique or include the key.
     /// - With any other order, or with an `is_in` of more than 500 values, the stream first reads the
     ///   keys of all rows, and holds them. It then omits the rows that are added later.
     ///
@@ -92,8 +104,16 @@ impl Db {
                 Ok((items, next.map(|cursor| Rest::AfterCursor(select, Some(cursor)))))
             }
             Rest::Listed(mut listed) => {
-                let Some(batch) = listed.take_batch() else { return Ok((Vec::new(), None)) };
-                let rows = self.select(Operation::Stream, &batch).await?.all()?;
+                let Some(Batch { count, keys, unchanged }) = listed.take_batch() else {
+                    return Ok((Vec::new(), None));
+                };
+                let quick = listed.query(keys.clone().combine(BinOper::And, unchanged));
+                let mut rows = self.select(Operation::Stream, &quick).await?.all()?;
+                // A missing row may have got another value of a list.
+                if rows.len() < count && !listed.tested.is_empty() {
+                    let whole = listed.whole.clone().combine(BinOper::And, keys);
+                    rows = self.select(Operation::Stream, &listed.query(whole)).await?.all()?;
+                }
                 Ok((rows, Some(Rest::Listed(listed))))
             }
         }
@@ -104,12 +124,19 @@ impl Db {
         check_sliceable(&select, BATCH_SIZE)?;
         let tested: Vec<_> =
             conjuncts(&select.rows.node).into_iter().filter_map(long_list).collect();
-        // A locking stream locks only the rows that it has reached.
-        if select.for_update || tested.is_empty() && self.is_in_index_order(&select) {
+        let shape = select.rows.shape;
+        let layout = self.0.shared.pool.source.builder().layout(shape);
+        // A locking stream locks only the rows that it has reached. And another tool may have stored a
+        // key in a spelling that no lookup finds.
+        let needs_cursor = select.for_update
+            || shape.key().iter().any(|at| {
+                layout.forms[*at].is_foreign
+                    && !matches!(layout.columns[*at].ty, Type::Integer { .. })
+            });
+        if needs_cursor || tested.is_empty() && self.is_in_index_order(&select) {
             return Ok(Rest::AfterCursor(select, None));
         }
 
-        let shape = select.rows.shape;
         let mut key = shape.key().to_vec();
         key.extend(shape.tenant().filter(|at| self.spans_shards(shape) && !key.contains(at)));
         self.break_ties_by_tenant(&mut select);
@@ -128,9 +155,10 @@ impl Db {
 
         let others =
             conjuncts(&select.rows.node).into_iter().filter(|node| long_list(node).is_none());
-        select.rows.node =
+        let others =
             others.cloned().fold(Node::Absent, |all, node| all.combine(BinOper::And, node));
-        Ok(Rest::Listed(Listed { select, key, tested, values: values.into_iter() }))
+        let whole = std::mem::replace(&mut select.rows.node, others);
+        Ok(Rest::Listed(Listed { select, whole, key, tested, values: values.into_iter() }))
     }
 
     /// Whether an index has the matching rows in the order of a query, with few ties.
@@ -195,8 +223,8 @@ impl Db {
 }
 
 impl Listed {
-    /// Removes the keys of the next batch, and returns its query.
-    fn take_batch(&mut self) -> Option<Select> {
+    /// Removes the keys of the next batch, unless none are left.
+    fn take_batch(&mut self) -> Option<Batch> {
         let width = self.key.len() + self.tested.len();
         let values: Vec<_> = self.values.by_ref().take(BATCH_SIZE as usize * width).collect();
         if values.is_empty() {
@@ -208,11 +236,17 @@ impl Listed {
             let parts = values.chunks(width).flat_map(|row| &row[start..start + columns.len()]);
             Rows::among(shape, columns, &parts.cloned().collect::<Vec<_>>()).node
         };
-        let mut node = self.select.rows.node.clone().combine(BinOper::And, among(&self.key, 0));
+        let mut unchanged = self.select.rows.node.clone();
         for (position, column) in self.tested.iter().enumerate() {
-            node = node.combine(BinOper::And, among(&[*column], self.key.len() + position));
+            let same = among(&[*column], self.key.len() + position);
+            unchanged = unchanged.combine(BinOper::And, same);
         }
-        Some(Select { rows: Rows { node, ..self.select.rows.clone() }, ..self.select.clone() })
+        Some(Batch { count: values.len() / width, keys: among(&self.key, 0), unchanged })
+    }
+
+    /// Returns the query with another condition.
+    fn query(&self, node: Node) -> Select {
+        Select { rows: Rows { node, ..self.select.rows }, ..self.select.clone() }
     }
 }
 

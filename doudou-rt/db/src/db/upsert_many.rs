@@ -20,6 +20,7 @@ use super::tenancy::{Tenancy, admit};
 use super::upsert::{Update, Upsert, Write};
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
+use crate::sql::Sql;
 use crate::sql::tree::{Cases, Change, Changes, Node, Projection, Rows, Select};
 use crate::value::{Bound, Fetched};
 
@@ -120,13 +121,17 @@ fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
     let first = &upserts[0];
     let mut keys = HashSet::new();
     let mut arguments = 0;
+    let (mut has_mixed_reach, mut lacks_update) = (false, false);
     for upsert in upserts.iter().take(MAX_ROWS) {
         // A key can have up to five spellings.
         arguments += (upsert.changes.0.len() + 2) * (5 * upsert.columns.len() + 1);
         // Only its update notices that an upsert has found a deleted row which it may not restore.
-        let finds_same_rows = upsert.among.with_deleted == first.among.with_deleted
-            || !upsert.changes.0.is_empty() && !first.changes.0.is_empty();
-        if !upsert.can_share_statements() || !finds_same_rows || arguments > max_arguments {
+        has_mixed_reach |= upsert.among.with_deleted != first.among.with_deleted;
+        lacks_update |= upsert.changes.0.is_empty();
+        if !upsert.can_share_statements()
+            || has_mixed_reach && lacks_update
+            || arguments > max_arguments
+        {
             break;
         }
         let key: Vec<_> = upsert.values.iter().map(Bound::to_tagged).collect();
@@ -197,7 +202,7 @@ fn require_row_for_each(upserts: &[&Upsert], rows: u64, index: Index) -> Result<
 }
 
 impl Session<'_> {
-    /// Runs a batch with shared statements, or row by row if those meet a duplicate.
+    /// Runs a batch with shared statements, or row by row if those violate a key.
     async fn upsert_all(&mut self, row_type: RowType, batch: &[Upsert]) -> Result<Vec<AnyRow>> {
         let attempts: &[bool] = if batch.len() > 1 { &[false, true] } else { &[] };
         for &is_repeated in attempts {
@@ -205,6 +210,8 @@ impl Session<'_> {
             let rows = stored.and_then(|stored| read_in_order(row_type, &stored));
             match self.end(rows).await {
                 Err(Error::Duplicate(_)) => {}
+                // The batch updates before it inserts, and a row may refer to an earlier new one.
+                Err(Error::ForeignKey { .. }) => break,
                 result => return result,
             }
         }
@@ -220,7 +227,7 @@ impl Session<'_> {
     /// Returns the stored rows, each followed by its position. It fails with [`Error::Duplicate`] if
     /// two rows are equal for the database, or another writer came between the statements.
     ///
-    /// A repeated batch looks for the current rows, which the transaction's snapshot may lack.
+    /// A repeated batch also looks for the committed rows, which the transaction's snapshot may lack.
     pub(super) async fn upsert_batch(
         &mut self,
         batch: &[Upsert],
@@ -232,9 +239,11 @@ impl Session<'_> {
         let select = Select { projection, ..Select::new(rows_of(&all)) };
 
         self.begin().await?;
-        let latest = self.latest(select.clone());
-        let found = self.select(if is_repeated { &latest } else { &select }).await?;
-        let matched = self.matched_positions(batch, &found)?;
+        let found = self.select(&select).await?;
+        let mut matched = self.matched_positions(batch, &found)?;
+        if is_repeated && !self.builder.can.sees_conflicts {
+            matched.extend(self.committed_positions(&select).await?);
+        }
         let mut to_update = BTreeMap::<_, Vec<_>>::new();
         let mut to_insert = Vec::new();
         for (position, upsert) in batch.iter().enumerate() {
@@ -259,9 +268,20 @@ impl Session<'_> {
             require_row_for_each(&to_insert, inserted, *index)?;
         }
 
-        let stored = self.select(&latest).await?;
+        let stored = self.select(&self.latest(select)).await?;
         require_row_for_each(&all, stored.len() as u64, *index)?;
         Ok(stored)
+    }
+
+    /// Like [`Self::matched_positions`], on the spare connection. A locking read would lock the gaps of
+    /// the missing rows. It finds none if that connection fails.
+    async fn committed_positions(&mut self, select: &Select) -> Result<Vec<usize>> {
+        let Sql { text, arguments } = self.builder.select(select)?.into_sql();
+        let Some(found) = self.shared.pool.search_aside((text, arguments)).await else {
+            return Ok(Vec::new());
+        };
+        let width = select.rows.shape.columns().len();
+        (0..found.len()).map(|row| Ok(found.read::<u32>(row, width)? as usize)).collect()
     }
 
     /// Returns the positions of the upserts whose rows exist, and logs the warnings about those

@@ -135,6 +135,9 @@ impl Builder {
         mode: InsertMode,
     ) -> Result<Statement> {
         let columns: BTreeSet<_> = rows.iter().flat_map(Changes::columns).collect();
+        let mut columns = Vec::from_iter(columns);
+        // On MySQL, a default that the struct doesn't declare may read the columns before it.
+        columns.sort_by_cached_key(|column| rows.iter().any(|row| row.get(*column).is_none()));
         let mut written_rows = Vec::with_capacity(rows.len());
         for row in rows {
             let mut values = Vec::with_capacity(columns.len());
